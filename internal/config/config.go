@@ -135,6 +135,13 @@ type Config struct {
 	// ConsoleName is what the pages call the association.
 	ConsoleName string `koanf:"console.name"`
 
+	// DAVListen is the address of files, calendars and contacts by WebDAV, CalDAV and CardDAV, such as "127.0.0.1:3906",
+	// or "off". It speaks plain HTTP: for this machine, or for a proxy in front of it.
+	DAVListen string `koanf:"dav.listen"`
+	// DAVDomain is the name under which people's devices find them at WebTLSListen, or behind your own proxy, such as
+	// "dav.example.org".
+	DAVDomain string `koanf:"dav.domain"`
+
 	// WebListen is the address of the members' sites, such as ":3902", or "off". It shows, to everybody, what buckets with
 	// a website configuration hold, by the name of the host that is asked for.
 	WebListen string `koanf:"web.listen"`
@@ -268,6 +275,7 @@ func Default(getenv func(string) string, uid int) Config {
 		AdminListen:   "127.0.0.1:3903",
 		ConsoleListen: Off,
 		ConsoleName:   "Grange",
+		DAVListen:     Off,
 		K2VListen:     Off,
 		LDAPListen:    Off,
 		LDAPTLSListen: Off,

@@ -30,6 +30,7 @@ func (c *Config) validate() error {
 		c.validateLDAP(),
 		c.validateMail(),
 		c.validateWeb(),
+		c.validateDAV(),
 		c.validateRegion(),
 		c.validateProxies(),
 		c.validateSizes(),

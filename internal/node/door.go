@@ -32,11 +32,17 @@ func (n *node) led(next http.Handler) http.Handler {
 	if n.console != nil && n.c.ConsoleDomain != "" {
 		pages = n.certificates.HSTS(n.console)
 	}
+	devices := next
+	if n.dav != nil && n.c.DAVDomain != "" {
+		devices = n.certificates.HSTS(n.dav)
+	}
 	next = n.tellsMailSettings(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch host := route.Names(r.Host)[0]; {
 		case n.isConsoleName(host):
 			pages.ServeHTTP(w, r)
+		case host == n.c.DAVDomain && host != "":
+			devices.ServeHTTP(w, r)
 		case host == n.c.K2VDomain:
 			items.ServeHTTP(w, r)
 		case under(host, n.c.S3RootDomains):
@@ -57,6 +63,9 @@ func (n *node) dnsNames() (names []admin.DNSName) {
 	if n.c.ConsoleDomain != "" {
 		names = append(names, admin.DNSName{Name: n.c.ConsoleDomain, For: "people, to log in"},
 			admin.DNSName{Name: n.contentHost(), For: "people, to download their files"})
+	}
+	if n.c.DAVDomain != "" {
+		names = append(names, admin.DNSName{Name: n.c.DAVDomain, For: "files, calendars and contacts on people's devices"})
 	}
 	if n.c.MailHost != "localhost" {
 		names = append(names, admin.DNSName{Name: n.c.MailHost, For: `mail; see "grange mail check", too`})
@@ -88,6 +97,6 @@ func (n *node) siteURL(host string) string {
 
 // isOwnName tells whether a name is that of an API. Buckets by name have a certificate with a star, or none.
 func (n *node) isOwnName(host string) bool {
-	return host != "" && host == n.c.K2VDomain || n.isConsoleName(host) || slices.Contains(n.c.S3RootDomains, host) ||
-		n.isMailName(host)
+	return host != "" && (host == n.c.K2VDomain || host == n.c.DAVDomain) || n.isConsoleName(host) ||
+		slices.Contains(n.c.S3RootDomains, host) || n.isMailName(host)
 }

@@ -35,7 +35,7 @@ func (n *node) isConsoleName(host string) bool {
 
 // membersWeb is what the console needs for the members' sites.
 func (n *node) membersWeb() console.Web {
-	ours := append([]string{n.c.ConsoleDomain, n.contentHost(), n.c.K2VDomain}, n.c.S3RootDomains...)
+	ours := append([]string{n.c.ConsoleDomain, n.contentHost(), n.c.K2VDomain, n.c.DAVDomain}, n.c.S3RootDomains...)
 	url := n.siteURL
 	if n.c.ConsoleDomain != "" && n.c.WebTLSListen == config.Off { // behind the same proxy as the pages
 		url = func(host string) string { return "https://" + host + "/" }

@@ -131,6 +131,7 @@ type node struct {
 	objectsAPI func() http.Handler          // the S3 API, made when it is first asked for
 	itemEvents func() k2v.Events            // of all K2V APIs
 	imap       *imap.Server                 // nil: it is off
+	dav        http.Handler                 // nil: it is off
 	jmap       *jmap.Server                 // nil: it is off
 	ldap       *ldap.Server                 // nil: it is off
 	notifier   *store.Notifier
@@ -213,7 +214,7 @@ func (n *node) start(ctx context.Context) error {
 		n.openRing, n.openDataDir, n.startTraces, n.openListeners, n.openMeta, n.applyRecovery, n.joinCluster, n.startGroups,
 		n.enterCluster, n.openBlocks,
 		n.takeRole, n.shareBlocks, n.buildStore, n.openMTA, n.openAlerts, n.startRepair,
-		n.readTrustedProxies, n.openConsole, n.startWorkers,
+		n.readTrustedProxies, n.openDAV, n.openConsole, n.startWorkers,
 		n.startRoutes, n.firstStart, n.startMTA,
 		n.openWeb, n.openLDAP, n.serve,
 	} {

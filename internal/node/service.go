@@ -45,6 +45,7 @@ func (n *node) services() []service {
 		n.webService(),
 		n.webTLSService(),
 		n.consoleService(),
+		n.davService(),
 		n.imapService(),
 		n.imapTLSService(),
 		n.manageSieveService(),

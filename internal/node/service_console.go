@@ -96,6 +96,11 @@ func (n *node) programs() map[people.Purpose][]console.Setting {
 	if n.c.HasMail() {
 		all[people.ForMail] = n.mailProgram()
 	}
+	if url := n.davURL(); url != "" {
+		all[people.ForFiles] = []console.Setting{
+			{Field: console.FieldAddress, Value: url + "/"}, {Field: console.FieldUser, Value: "{name}"},
+		}
+	}
 	if n.c.LDAPListen != config.Off || n.c.LDAPTLSListen != config.Off {
 		all[people.ForLDAP] = []console.Setting{
 			{Field: console.FieldUser, Value: "uid={name},ou=people," + n.c.LDAPBase},

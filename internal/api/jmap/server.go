@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"grange/internal/admission"
+	signin "grange/internal/api/identity"
 	"grange/internal/mailbox"
 	"grange/internal/mta"
 	"grange/internal/people"
@@ -59,7 +60,7 @@ type Server struct {
 	o        Options
 	routes   *http.ServeMux
 	memory   *admission.Allotment
-	logins   logins
+	logins   *signin.Logins[*mailbox.Login]
 	stopping context.Context
 	stop     context.CancelFunc
 }
@@ -81,7 +82,7 @@ func New(o Options) *Server {
 	s := &Server{o: o, routes: http.NewServeMux()}
 	s.memory = admission.NewAllotment(int(max(o.Memory, 5*maxResponseBytes)), 7*maxResponseBytes/2)
 	s.stopping, s.stop = context.WithCancel(context.Background())
-	s.logins.known = map[loginKey]*knownLogin{}
+	s.logins = signin.NewLogins[*mailbox.Login](loginsMax, loginLasts)
 	s.route("GET /.well-known/jmap", 64, (*request).session)
 	s.route("POST /jmap/api", 32, (*request).api)
 	s.route("POST /jmap/upload/{account}", 32, (*request).upload)

@@ -2,12 +2,7 @@ package jmap
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/sha256"
 	"net/http"
-	"net/netip"
-	"strings"
-	"sync"
 	"time"
 
 	"grange/internal/mailbox"
@@ -26,67 +21,16 @@ const (
 	loginLasts = time.Minute
 )
 
-// logins spare the hashing of a password at each request. Whether a login holds is asked each time all the same. One
-// wrong password removes it: else guesses could be tried against it while package people slows them down.
-type logins struct {
-	mu    sync.Mutex
-	known map[loginKey]*knownLogin
-}
-
-type loginKey struct {
-	client netip.Addr
-	name   string
-}
-
-type knownLogin struct {
-	*mailbox.Login
-	salt   string
-	hash   [sha256.Size]byte
-	expiry *time.Timer
-}
-
-func (l *logins) forgetLocked(key loginKey) {
-	if k := l.known[key]; k != nil {
-		k.expiry.Stop()
-		delete(l.known, key)
-	}
-}
-
-func (l *logins) find(a *people.Attempt) *mailbox.Login {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	key := loginKey{a.Client, a.Name}
-	if k := l.known[key]; k != nil && k.hash == sha256.Sum256([]byte(k.salt+a.Password)) {
-		return k.Login
-	}
-	l.forgetLocked(key)
-	return nil
-}
-
-func (l *logins) remember(a *people.Attempt, login *mailbox.Login) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	key, salt := loginKey{a.Client, strings.Clone(a.Name)}, rand.Text() // the name shares its memory with the password
-	if l.forgetLocked(key); len(l.known) < loginsMax {
-		l.known[key] = &knownLogin{login, salt, sha256.Sum256([]byte(salt + a.Password)), time.AfterFunc(loginLasts, func() {
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			l.forgetLocked(key)
-		})}
-	}
-}
-
 // signIn finds out who asks (RFC 7617), and which accounts she has.
 func (q *request) signIn(ctx context.Context) (err error) {
 	a := people.Attempt{Client: q.o.Attempt(q.r).Client, Agent: "JMAP"}
 	if a.Name, a.Password, _ = q.r.BasicAuth(); a.Name == "" {
 		return people.ErrRefused
 	}
-	if q.login = q.logins.find(&a); q.login == nil || q.login.Holds(ctx) != nil {
-		if q.login, err = q.o.Mailboxes.LogIn(ctx, a); err != nil {
-			return err
-		}
-		q.logins.remember(&a, q.login)
+	holds := func(login *mailbox.Login) bool { return login.Holds(ctx) == nil }
+	q.login, err = q.logins.LogIn(&a, holds, func() (*mailbox.Login, error) { return q.o.Mailboxes.LogIn(ctx, a) })
+	if err != nil {
+		return err
 	}
 	if q.own, err = q.login.Own(ctx); err != nil {
 		return err
