@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"crypto/rand"
+	"errors"
 	"io"
 	"mime"
 	"strings"
@@ -24,6 +25,10 @@ type Draft struct {
 	Fields      map[string]string
 	Text        string
 	Attachments []Attachment
+	// Calendar is an invitation or an answer, with its Method, of which Text is the alternative (RFC 6047). Such a
+	// message has no attachments.
+	Calendar []byte
+	Method   string
 }
 
 // Attachment is a file of a Draft.
@@ -86,6 +91,18 @@ func (d *Draft) writeParts(w io.Writer, h mail.Header) error {
 		}
 		return part.Close()
 	}
+	var text, calendar mail.InlineHeader
+	text.Set("Content-Type", plain)
+	if d.Calendar != nil {
+		both, err := mail.CreateInlineWriter(w, h)
+		if err != nil {
+			return err
+		}
+		err = fill(both.CreatePart(text))
+		calendar.Set("Content-Type", "text/calendar; charset=utf-8; method="+d.Method)
+		content = bytes.NewReader(d.Calendar)
+		return errors.Join(err, fill(both.CreatePart(calendar)), both.Close())
+	}
 	if len(d.Attachments) == 0 {
 		h.Set("Content-Type", plain)
 		return fill(mail.CreateSingleInlineWriter(w, h))
@@ -94,8 +111,6 @@ func (d *Draft) writeParts(w io.Writer, h mail.Header) error {
 	if err != nil {
 		return err
 	}
-	var text mail.InlineHeader
-	text.Set("Content-Type", plain)
 	if err := fill(parts.CreateSingleInline(text)); err != nil {
 		return err
 	}

@@ -131,12 +131,32 @@ func (m *MTA) NameOf(ctx context.Context, address string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	p, _ := parsePath(address)
-	a, _, err := loadAddress(v, p)
-	if a == nil || a.Owner.Person == "" || a.Throwaway { // those are given to people whom she does not trust
+	personID, err := PersonAt(v, address)
+	if personID == "" {
 		return "", err
 	}
-	return a.Owner.name(v)
+	return Owner{Person: personID}.name(v)
+}
+
+// PersonAt gives the id of the person who has an address; empty: nobody has.
+func PersonAt(v catalog.View, address string) (string, error) {
+	p, _ := parsePath(address)
+	a, _, err := loadAddress(v, p)
+	if a == nil || a.Throwaway { // those are given to people whom she does not trust
+		return "", err
+	}
+	return a.Owner.Person, nil
+}
+
+// OwnAddresses are those at which PersonAt finds a person, the main one first.
+func OwnAddresses(v catalog.View, personID string) (own []string, err error) {
+	all, _, err := addressesOf(v, Owner{Person: personID})
+	for _, a := range all {
+		if !a.Throwaway {
+			own = append(own, a.Address)
+		}
+	}
+	return own, err
 }
 
 func (a *Address) check() error {

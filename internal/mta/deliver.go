@@ -47,6 +47,10 @@ func (m *MTA) deliverLocally(ctx context.Context, a *Arrival) (junk bool, err er
 	if err == nil && out.Rejected && !a.oneOfMany {
 		err = dsn.New(550, "5.7.1 refused by the recipient: "+out.Reason)
 	}
+	if err == nil && !junk && !out.Rejected && a.Owner.Person != "" && m.o.Arrived != nil {
+		author, ok := authorOf(a.transit.header)
+		err = m.o.Arrived(ctx, a.Owner.Person, a.Content, ours || ok && a.Verdict.Authenticated == author.domain)
+	}
 	return junk, err
 }
 

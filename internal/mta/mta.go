@@ -88,6 +88,9 @@ type Options struct {
 	Ports      Ports
 	// Addresses are those of the nodes on the internet, as far as they are known.
 	Addresses func(context.Context) []netip.Addr
+	// Arrived is shown each message that a person has got and that is no junk, and whether its From is proven. If it
+	// fails, it is called again later. Default: nobody is.
+	Arrived func(ctx context.Context, personID string, c message.Content, vouched bool) error
 	// Language finds that of a notice by its code. Default: all are English.
 	Language func(code string) (phrase.Language, bool)
 	// IsJunk judges the content of mail from strangers; nil: nobody does.

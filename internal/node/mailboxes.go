@@ -34,16 +34,20 @@ func (n *node) openMailboxes() {
 	})
 }
 
-// mailboxTask is done by one node, the leader of the catalog, and only while a majority of the clocks is known.
 func (n *node) mailboxTask() worker.Spec {
 	return worker.Spec{
 		Name: "mailboxes", Description: "Forgets mail 30 days after it was deleted", Interval: 12 * time.Hour, Tranquility: 2,
-		Step: func(ctx context.Context) (worker.Progress, error) {
-			if !n.leads(id.SystemGroup) || n.clocks.now().IsZero() {
-				return worker.Progress{Idle: true}, nil
-			}
-			return worker.Progress{Idle: true}, n.mailboxes.Tidy(ctx)
-		},
+		Step: n.forAllNodes(n.mailboxes.Tidy),
+	}
+}
+
+// forAllNodes is a step that only the leader of the catalog takes, and only while a majority of the clocks is known.
+func (n *node) forAllNodes(do func(context.Context) error) func(context.Context) (worker.Progress, error) {
+	return func(ctx context.Context) (worker.Progress, error) {
+		if !n.leads(id.SystemGroup) || n.clocks.now().IsZero() {
+			return worker.Progress{Idle: true}, nil
+		}
+		return worker.Progress{Idle: true}, do(ctx)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"grange/internal/api/console"
 	"grange/internal/config"
 	"grange/internal/id"
+	"grange/internal/message"
 	"grange/internal/mta"
 	"grange/internal/mta/outbound"
 	"grange/internal/mta/resolver"
@@ -29,6 +30,9 @@ func (n *node) openMTA(context.Context) error {
 		},
 		BlockLists: n.c.MailBlockLists, Ports: n.mailPorts(), Addresses: n.publicAddresses, Language: console.Language,
 		Traced: n.mailEvents(), IsJunk: n.junk.IsJunk,
+		Arrived: func(ctx context.Context, personID string, c message.Content, vouched bool) error {
+			return n.calendars.Arrived(ctx, personID, c, vouched)
+		},
 	}
 	for _, address := range n.c.MailMilters {
 		o.Scanners = append(o.Scanners, scan.Milter(address))
@@ -38,12 +42,13 @@ func (n *node) openMTA(context.Context) error {
 	}
 	n.mta = mta.New(o)
 	n.openWebmail(&o.Network)
+	n.openCalendars(&o.Network)
 	return nil
 }
 
 // startMTA sends mail from each node at which it can be written.
 func (n *node) startMTA(context.Context) error {
-	if !n.c.HasMail() && !n.showsConsole() {
+	if !n.c.HasMail() && !n.showsConsole() && !n.c.HasDAV() {
 		return nil
 	}
 	n.metrics.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{

@@ -28,6 +28,7 @@ import (
 	"grange/internal/block/disk"
 	"grange/internal/block/remote"
 	"grange/internal/block/replicated"
+	"grange/internal/calendar"
 	"grange/internal/catalog"
 	"grange/internal/certificates"
 	"grange/internal/cluster"
@@ -120,6 +121,7 @@ type node struct {
 	sites      *site.Sites
 	files      *files.Files
 	mailboxes  *mailbox.Service
+	calendars  *calendar.Service
 	junk       *junk.Classifier
 	webmail    *console.Mail
 	spool      *spool.Spool

@@ -83,6 +83,8 @@ func (n *node) tasks() ([]worker.Spec, error) {
 			Step: n.tidyThings, Interval: forgetEvery, Tranquility: 2,
 		},
 		n.mailboxTask(),
+		n.invitationTask(),
+		n.calendarTask(),
 		n.junkTask(),
 		n.accessLogTask(),
 		n.backups.task(),

@@ -20,6 +20,17 @@ const (
 	SendingResumed     Action = "sending resumed"
 )
 
+// What is done about calendars and address books.
+const (
+	CollectionReadable  Action = "collection shared to read"
+	CollectionWritable  Action = "collection shared to write"
+	CollectionUnshared  Action = "collection unshared"
+	CalendarPublished   Action = "calendar published"
+	CalendarUnpublished Action = "calendar unpublished"
+	CalendarLinked      Action = "calendar link created"
+	CalendarLinkRevoked Action = "calendar link revoked"
+)
+
 // Why something about mail is refused.
 const (
 	MailDomainInvalid  Code = "MailDomainInvalid"
@@ -62,4 +73,13 @@ func (s Snapshot) Group(groupID string) (*Group, error) { return loadGroup(s.Vie
 // EachMember visits the ids of the members of a group.
 func (s Snapshot) EachMember(groupID string, visit func(personID string) error) error {
 	return eachMember(s.View, groupID, visit)
+}
+
+// Named gives the id of the person or the group that has, or had, a name.
+func (s Snapshot) Named(name string) (string, error) {
+	o, err := ownerOf(s.View, name)
+	if err != nil {
+		return "", err
+	}
+	return o.Person + o.Group, nil
 }

@@ -57,11 +57,14 @@ type NewPerson struct {
 	Administrator bool
 	// Password is her first one; empty: she cannot log in before she has followed a link.
 	Password string
+
+	vouched bool // she has not said all this herself
 }
 
 // Create makes a person. With a password she has a key pair, and the recovery code is given back, which is shown once.
 func (s *People) Create(ctx context.Context, by Actor, n NewPerson) (p *Person, recoveryCode string, err error) {
 	personID := newID()
+	n.vouched = true
 	c, err := s.newCredentials(ctx, n.Name, n.Password)
 	if err != nil {
 		return nil, "", err
@@ -86,7 +89,7 @@ func (e *edit) create(personID string, n NewPerson, c *credentials) (*Person, er
 	}
 	p := &Person{
 		ID: personID, Name: n.Name, Title: n.Title, Email: n.Email, Language: n.Language, Account: n.Account,
-		Created: e.now, InvitedBy: n.InvitedBy, DeviceKey: random(32),
+		Created: e.now, InvitedBy: n.InvitedBy, DeviceKey: random(32), EmailVouched: n.vouched && n.Email != "",
 	}
 	if err := c.give(p, e); err != nil {
 		return nil, err
@@ -197,7 +200,9 @@ func (s *People) Update(ctx context.Context, by Actor, personID string, u Person
 			p.Name = *u.Name
 		}
 		setIf(&p.Title, u.Title)
-		setIf(&p.Email, u.Email)
+		if u.Email != nil && *u.Email != p.Email {
+			p.Email, p.EmailVouched = *u.Email, by.Person != p.ID
+		}
 		setIf(&p.Language, u.Language)
 		return checkTexts(p.Title, p.Email, p.Language)
 	})

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"grange/internal/id"
@@ -116,6 +117,8 @@ type Person struct {
 	Language string     `json:"language,omitempty"` // of pages and letters to her, such as "fr"; empty: as her browser says
 	Account  id.Account `json:"account"`
 	Created  time.Time  `json:"created"`
+	// EmailVouched says that somebody else than she has entered Email: an operator or an administrator.
+	EmailVouched bool `json:"email_vouched,omitempty"`
 	// InvitedBy is the id of the person who invited her; empty: an operator did.
 	InvitedBy string `json:"invited_by,omitempty"`
 	State     State  `json:"state,omitempty"`
@@ -146,6 +149,11 @@ type Person struct {
 func (p *Person) Belongs(group string) bool {
 	_, ok := slices.BinarySearch(p.Groups, group)
 	return ok
+}
+
+// EmailIsHers tells whether there is more than her own word for Email.
+func (p *Person) EmailIsHers() bool {
+	return p.Email != "" && (p.EmailVouched || p.Reset != nil && strings.EqualFold(p.Reset.Address, p.Email))
 }
 
 // CanLogIn tells whether she has anything to do it with.

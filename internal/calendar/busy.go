@@ -1,0 +1,146 @@
+package calendar
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"grange/internal/ical"
+)
+
+// periodsMax bounds an answer about free and busy times.
+const periodsMax = 50_000
+
+// noteTiming keeps when an event is, where it can be read while its owner is away. What she has declined is left free.
+func (t *step) noteTiming(ctx context.Context, h *head, d *draft) error {
+	if d.event.Kind != "VEVENT" && d.event.Kind != "VAVAILABILITY" || h.Feed != nil {
+		return nil
+	}
+	times, who := timesOnly(d.event), t.parties(ctx)
+	stripped := partsOf(times, d.event.Kind)
+	for i, part := range partsOf(d.event.Calendar, d.event.Kind) {
+		hers := who.attendee(part, t.owner.ID)
+		switch {
+		case h.Room != "" || hers == nil || isCancelled(part):
+		case StatusOf(hers) == Declined:
+			ical.SetValue(stripped[i], "STATUS", "CANCELLED")
+		case StatusOf(hers) != Accepted && who.of(ical.Value(part, "ORGANIZER")).id != t.owner.ID:
+			ical.SetValue(stripped[i], "STATUS", "TENTATIVE")
+		}
+	}
+	t.set(h.key(timings, d.name), frame(&d.span, ical.Encode(times)))
+	return who.err
+}
+
+// eachTiming visits those that may touch a range, with what the step has written.
+func (a *account) eachTiming(ctx context.Context, h *head, r Range, visit func(string, *ical.Object) error) error {
+	prefix := h.key(timings, "")
+	look := func(name string, s *span, times []byte) error {
+		if s == nil || !s.touches(r) {
+			return nil
+		}
+		o, err := ical.ParseObject(times)
+		if err != nil {
+			return err
+		}
+		return visit(name, o)
+	}
+	for key := range a.written {
+		if name, ok := strings.CutPrefix(key, prefix); ok {
+			s, times, err := read[span](ctx, a, key)
+			if err = cmp.Or(err, look(name, s, times)); err != nil {
+				return err
+			}
+		}
+	}
+	return each(ctx, a, prefix, "", func(name string, s *span, times []byte) error {
+		if _, replaced := a.written[prefix+name]; replaced {
+			return nil
+		}
+		return look(name, s, times)
+	})
+}
+
+// busy adds up calendars. offered has VAVAILABILITY components beside theirs.
+func (a *account) busy(ctx context.Context, heads []*head, offered *ical.Component, r Range) ([]ical.Period, error) {
+	var all []ical.Period
+	zone := time.UTC
+	for _, h := range heads {
+		zone = h.Properties.Location()
+		err := a.eachTiming(ctx, h, r, func(_ string, o *ical.Object) (err error) {
+			var periods []ical.Period
+			switch {
+			case o.Kind == "VAVAILABILITY":
+				offered.Children = append(offered.Children, o.Calendar.Children...)
+			case h.Room != "":
+				periods, err = bookedPeriods(o, r, zone)
+			default:
+				periods, err = o.Busy(r.From, r.To, zone)
+			}
+			if all = append(all, periods...); len(all) > periodsMax || len(offered.Children) > CollectionsMax {
+				return ical.ErrTooManyInstances
+			}
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	away, err := ical.Unavailable(offered, r.From, r.To, zone)
+	return ical.MergePeriods(append(all, away...)), err
+}
+
+// FreeBusy tells when a person or a room is not free (RFC 6638, 5). It is ErrNotFound for somebody outside.
+func (h *Home) FreeBusy(ctx context.Context, address string, from, to time.Time) ([]ical.Period, error) {
+	who := h.s.parties(ctx)
+	p := who.of(address)
+	if !p.inside() {
+		return nil, cmp.Or(who.err, ErrNotFound)
+	}
+	a, err := h.account(ctx, p.owner)
+	if err != nil {
+		return nil, unlessMissing(err) // she has never had a calendar
+	}
+	var heads []*head
+	for _, one := range a.heads {
+		if one.ID == p.room || p.room == "" && one.takesInvitations() && !one.Properties.Transparent {
+			heads = append(heads, one)
+		}
+	}
+	offered := ical.NewCalendar()
+	_, text, err := read[struct{}](ctx, a, availableKey)
+	if len(text) > 0 && p.room == "" {
+		offered, err = ical.Parse(text)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return a.busy(ctx, heads, offered, Range{from, to})
+}
+
+// Availability is when she can be invited, as iCalendar text (RFC 7953, 7.2.4); empty: at any time.
+func (h *Home) Availability(ctx context.Context) ([]byte, error) {
+	a, err := h.own(ctx)
+	if err != nil {
+		return nil, err
+	}
+	_, text, err := read[struct{}](ctx, a, availableKey)
+	return text, err
+}
+
+// SetAvailability replaces it.
+func (h *Home) SetAvailability(ctx context.Context, text []byte) error {
+	if len(text) > propertiesMax {
+		return ErrTooLarge
+	}
+	if len(text) > 0 {
+		if o, err := ical.ParseObject(text); err != nil || o.Kind != "VAVAILABILITY" {
+			return cmp.Or(err, ErrComponent)
+		}
+	}
+	return h.change(ctx, personOwner(h.Person), func(t *step) error {
+		t.set(availableKey, frame(&struct{}{}, text))
+		return nil
+	})
+}

@@ -1,0 +1,308 @@
+package calendar
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"grange/internal/ical"
+	"grange/internal/mta"
+)
+
+// scheduling is one change of an event that has an organizer (RFC 6638, 3.2).
+type scheduling struct {
+	t   *step
+	who *parties
+	// was is nil for a new event, and is for one that is deleted. What is noted in the latter is stored.
+	was, is   *ical.Object
+	organizer party
+	cond      Conditions
+	hasMail   bool
+	over      bool
+}
+
+func (t *step) parties(ctx context.Context) *parties {
+	if t.who == nil {
+		t.who = t.s.parties(ctx)
+	}
+	return t.who
+}
+
+// schedule posts the messages that follow from a change, and notes them in the draft. Either side may be nil.
+func (t *step) schedule(ctx context.Context, h *head, old *entry, d *draft, cond Conditions) (err error) {
+	var was, is *ical.Object
+	if d != nil && organizerOf(d.event) != nil {
+		is = d.event
+	}
+	if old != nil && old.ScheduleTag != "" {
+		was, err = ical.ParseObject(old.data)
+	}
+	switch {
+	case err != nil || h.Kind != Calendar || was == nil && is == nil:
+		return err
+	case h.Room != "" && d != nil && was != nil:
+		return ErrDenied // a booking follows its meeting
+	case h.Room != "" && d != nil:
+		return nil
+	}
+	// Programs move an event by writing a copy and deleting the first; and who may write in one calendar has no say over
+	// a meeting in another.
+	twin, _, err := t.findUID(ctx, hashed(cmp.Or(is, was).UID), func(other *head) bool { return other != h })
+	if err != nil || twin != nil && h.Room == "" && (d == nil || old == nil && t.by != t.owner.ID && !t.owner.IsGroup()) {
+		return err
+	}
+	who := t.parties(ctx)
+	if was != nil && who.organizer(was).id != who.organizer(is).id {
+		if _, err := t.scheduleAs(h, old, &scheduling{t: t, who: who, was: was, cond: cond}); err != nil {
+			return err
+		}
+		was, old = nil, nil
+	}
+	if is == nil {
+		return who.err
+	}
+	before := ical.Encode(is.Calendar)
+	d.Organizer, err = t.scheduleAs(h, old, &scheduling{t: t, who: who, was: was, is: is, cond: cond})
+	if after := ical.Encode(is.Calendar); !bytes.Equal(before, after) {
+		d.data = after
+	}
+	return cmp.Or(err, who.err)
+}
+
+// scheduleAs finds out in whose name a change is made, and tells the id of the organizer if it is in hers. Who may
+// write in a calendar acts for its owner, and for whoever has put a meeting of her own there.
+func (t *step) scheduleAs(h *head, old *entry, s *scheduling) (organizer string, err error) {
+	event, self := cmp.Or(s.is, s.was), t.owner.ID
+	if h.Room != "" {
+		self = "mailto:" + h.Room + roomsDomain
+	}
+	senders, err := mta.OwnAddresses(t.s.o.Catalog.View(), t.by)
+	s.hasMail, s.organizer = len(senders) > 0 && t.s.o.MTA != nil, s.who.organizer(event)
+	s.over = isOver(event, t.now) && (s.was == nil || isOver(s.was, t.now))
+	switch id := s.organizer.id; {
+	case err != nil || id == "":
+		return "", err
+	case id == self, old != nil && old.Organizer == id, id == t.by && (old == nil || !s.who.attends(event, self)):
+		return id, s.organize()
+	case byServer(organizerOf(event)):
+		s.answer(self)
+	}
+	return "", nil
+}
+
+// route tells the SCHEDULE-STATUS of a message to somebody, and whether it goes. No mail is written about the past:
+// whoever moves in brings years of it.
+func (s *scheduling) route(address string) (status string, goes bool) {
+	switch {
+	case s.who.of(address).inside():
+		return statusDelivered, true
+	case s.over:
+		return "", false
+	case !isMailable(Address(address)):
+		return statusNobody, false
+	case !s.hasMail:
+		return statusNoMail, false
+	}
+	return statusSent, true
+}
+
+// guest is an attendee whom the server looks after.
+type guest struct {
+	lines []*ical.Prop
+	gists []string // of what she knows of the event
+}
+
+func (s *scheduling) guestsOf(o *ical.Object) map[string]*guest {
+	all := map[string]*guest{}
+	if o == nil {
+		return all
+	}
+	var exceptions []string
+	for _, part := range o.Parts() {
+		exceptions = append(exceptions, instanceOf(o, part).String())
+	}
+	slices.Sort(exceptions)
+	for _, part := range o.Parts() {
+		attendees, gist := s.who.attendees(part), gistOf(o, part)
+		if instanceOf(o, part).IsZero() {
+			gist += hashed(exceptions...) // she may be left out of one
+		}
+		company := hashed(slices.Sorted(maps.Keys(attendees))...)
+		for id, line := range attendees {
+			if id == s.organizer.id || !byServer(line) {
+				continue
+			}
+			g := cmp.Or(all[id], &guest{})
+			all[id], g.lines, g.gists = g, append(g.lines, line), append(g.gists, gist)
+			if s.who.of(line.Value).isPerson() { // that is not worth a mail
+				g.gists = append(g.gists, company)
+			}
+		}
+	}
+	for _, g := range all {
+		slices.Sort(g.gists)
+	}
+	return all
+}
+
+// organize invites, tells of changes, and calls off (RFC 6638, 3.2.1).
+func (s *scheduling) organize() error {
+	before := s.guestsOf(s.was)
+	if s.is != nil && len(before) > 0 {
+		s.carryOver(s.organizer.id)
+	}
+	now := s.guestsOf(s.is)
+	if len(now) > ical.AttendeesMax {
+		return ical.ErrTooManyAttendees
+	}
+	invitation := outgoing{Method: request, From: s.organizer.id, Update: len(before) > 0}
+	for id, g := range now {
+		forced := slices.ContainsFunc(g.lines, func(p *ical.Prop) bool { return p.Params.Get(forceSend) != "" })
+		if before[id] != nil && slices.Equal(before[id].gists, g.gists) && !forced {
+			continue
+		}
+		status, goes := s.route(g.lines[0].Value)
+		for _, line := range g.lines {
+			setParam(line, scheduleStatus, status)
+			setParam(line, forceSend, "")
+			if strings.HasSuffix(id, roomsDomain) { // it says for itself whether it is free
+				setStatus(line, NeedsAction)
+			}
+		}
+		if goes {
+			invitation.To = append(invitation.To, Address(g.lines[0].Value))
+		}
+	}
+	if len(invitation.To) > 0 {
+		if !slices.ContainsFunc(s.is.Parts(), func(part *ical.Component) bool { return !isCancelled(part) }) {
+			invitation.Method = cancel
+		}
+		s.t.post(invitation, s.is.Calendar)
+	}
+	maps.DeleteFunc(before, func(id string, _ *guest) bool { return now[id] != nil })
+	s.callOff(before)
+	return nil
+}
+
+func (s *scheduling) callOff(guests map[string]*guest) {
+	out := outgoing{Method: cancel, From: s.organizer.id}
+	for _, g := range guests {
+		if _, goes := s.route(g.lines[0].Value); goes {
+			out.To = append(out.To, Address(g.lines[0].Value))
+		}
+	}
+	if len(out.To) == 0 {
+		return
+	}
+	for _, part := range s.was.Parts() {
+		ical.SetValue(part, "STATUS", "CANCELLED")
+		raiseSequence(part, sequenceOf(part)+1)
+	}
+	s.t.post(out, s.was.Calendar)
+}
+
+// carryOver keeps the answers of the others that a client may not have seen yet (RFC 6638, 3.2.10.1). If the organizer
+// has moved the event, they are asked anew.
+func (s *scheduling) carryOver(self string) {
+	was, organizes := copyOf(s.was), self == s.organizer.id
+	earlier := counterpartsIn(was)
+	for _, part := range s.is.Parts() {
+		old := earlier(instanceOf(s.is, part))
+		if old == nil {
+			continue
+		}
+		moved := organizes && (whenOf(was, old) != whenOf(s.is, part) || isCancelled(old) && !isCancelled(part))
+		if raiseSequence(part, sequenceOf(old)); moved {
+			raiseSequence(part, sequenceOf(old)+1)
+		}
+		known := s.who.attendees(old)
+		for id, line := range s.who.attendees(part) {
+			if id == self || known[id] == nil || !byServer(line) {
+				continue
+			}
+			setParam(line, scheduleStatus, known[id].Params.Get(scheduleStatus))
+			if moved {
+				setStatus(line, NeedsAction)
+			} else if s.cond.IfScheduleTag != "" || strings.HasSuffix(id, roomsDomain) {
+				setStatus(line, StatusOf(known[id]))
+			}
+		}
+	}
+}
+
+// answer tells the organizer what an attendee has changed (RFC 6638, 3.2.2).
+func (s *scheduling) answer(self string) {
+	event, answers := cmp.Or(s.is, s.was), s.declined(self)
+	if s.is != nil {
+		earlier := counterpartsIn(s.was)
+		if s.was != nil && s.cond.IfScheduleTag != "" {
+			s.carryOver(self)
+		}
+		forced := organizerOf(s.is).Params.Get(forceSend) != ""
+		for _, part := range s.is.Parts() {
+			old := earlier(instanceOf(s.is, part))
+			hers, before := s.who.attendee(part, self), cmp.Or(s.who.attendee(old, self), &ical.Prop{})
+			if hers != nil && (forced || StatusOf(hers) != StatusOf(before)) {
+				answers = append(answers, answerFor(part, hers, StatusOf(hers)))
+			}
+		}
+	}
+	if len(answers) == 0 {
+		return
+	}
+	address := organizerOf(event).Value
+	status, goes := s.route(address)
+	for _, part := range event.Parts() {
+		if p := part.Props.Get("ORGANIZER"); p != nil {
+			setParam(p, scheduleStatus, status)
+			setParam(p, forceSend, "")
+		}
+	}
+	if goes {
+		calendar := ical.NewCalendar()
+		calendar.Children = append(partsOf(event.Calendar, "VTIMEZONE"), answers...)
+		s.t.post(outgoing{Method: reply, From: self, To: []string{Address(address)}}, calendar)
+	}
+}
+
+// declined are the answers for what she has deleted. Somebody outside whom she has never answered hears nothing: that
+// would tell a spammer that the address is read.
+func (s *scheduling) declined(self string) (answers []*ical.Component) {
+	if s.was == nil || s.cond.NoReply {
+		return nil
+	}
+	gone := s.was.Parts()
+	if s.is != nil {
+		gone = nil
+		earlier, known := counterpartsIn(copyOf(s.was)), exclusionsOf(s.was)
+		for at, instance := range exclusionsOf(s.is) {
+			if _, old := known[at]; !old {
+				gone = append(gone, earlier(instance))
+			}
+		}
+	}
+	for _, part := range gone {
+		hers := s.who.attendee(part, self)
+		if hers != nil && !isCancelled(part) && StatusOf(hers) != Declined &&
+			(s.organizer.inside() || StatusOf(hers) != NeedsAction) {
+			answers = append(answers, answerFor(part, hers, Declined))
+		}
+	}
+	return answers
+}
+
+// findUID looks for an event in those calendars with the owner's appointments that are chosen; nil: there is none.
+func (a *account) findUID(ctx context.Context, uid string, chosen func(*head) bool) (*head, string, error) {
+	for _, h := range a.heads {
+		if !h.takesInvitations() || !chosen(h) {
+			continue
+		}
+		if name, err := a.nameOf(ctx, h, uid); err != nil || name != "" {
+			return h, name, err
+		}
+	}
+	return nil, "", nil
+}

@@ -1,0 +1,160 @@
+package calendar
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"grange/internal/catalog"
+	"grange/internal/id"
+	"grange/internal/mta"
+	"grange/internal/people"
+	"grange/internal/phrase"
+	"grange/internal/store"
+)
+
+// Options are what the service is made of. Those without a default are needed.
+type Options struct {
+	Store   *store.Store
+	Catalog *catalog.Client
+	People  *people.People
+	// MTA sends invitations to people outside. Default: they get none.
+	MTA *mta.MTA
+	// Web fetches what people subscribe to. It must not reach into the homes' networks.
+	Web http.RoundTripper
+	// Language finds one by its code. Default: all is English.
+	Language func(code string) (phrase.Language, bool)
+	// Changed is told the ID of a collection that this node has changed, or for which an invitation waits, and that of
+	// its owner. It returns at once. Default: nobody is told.
+	Changed func(owner, collection string)
+	Now     func() time.Time
+	Logger  *slog.Logger
+}
+
+// Service is all calendars and address books. It starts nothing, and may be used concurrently.
+type Service struct {
+	o Options
+	// importing is taken for a whole file, which is in memory several times then.
+	importing *semaphore.Weighted
+	fetching  *semaphore.Weighted
+
+	mu    sync.Mutex
+	turns map[id.Account]*turn
+}
+
+// New makes the service.
+func New(o Options) *Service {
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	return &Service{
+		o: o, importing: semaphore.NewWeighted(ImportMax), fetching: semaphore.NewWeighted(feedsAtATime),
+		turns: make(map[id.Account]*turn),
+	}
+}
+
+// turn lines up the changes that one node makes to an account, which would only undo each other's work.
+type turn struct {
+	*semaphore.Weighted
+	users int
+}
+
+func (s *Service) inTurn(ctx context.Context, a id.Account, f func() error) error {
+	s.mu.Lock()
+	t := cmp.Or(s.turns[a], &turn{Weighted: semaphore.NewWeighted(1)})
+	s.turns[a] = t
+	t.users++
+	s.mu.Unlock()
+	defer func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if t.users--; t.users == 0 {
+			delete(s.turns, a)
+		}
+	}()
+	if err := t.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer t.Release(1)
+	return f()
+}
+
+// snapshot is people as of the last look at the catalog, with which every request begins, or later.
+func (s *Service) snapshot() people.Snapshot { return people.Snapshot{View: s.o.Catalog.View()} }
+
+func (s *Service) language(p *people.Person) phrase.Language {
+	if s.o.Language != nil {
+		if hers, ok := s.o.Language(p.Language); ok {
+			return hers
+		}
+	}
+	return phrase.English()
+}
+
+// Owner is a person or a group.
+type Owner struct {
+	ID, Name, Label string
+
+	account id.Account
+	person  *people.Person // one of these two is nil
+	group   *people.Group
+}
+
+// IsGroup tells which it is.
+func (o Owner) IsGroup() bool { return o.group != nil }
+
+func (o Owner) active() bool { return o.person == nil || o.person.State == people.Active }
+
+func personOwner(p *people.Person) Owner { return Owner{p.ID, p.Name, p.Label(), p.Account, p, nil} }
+
+// owner finds a person who is not erased, or a group.
+func (s *Service) owner(ownerID string) (Owner, error) {
+	p, err := s.snapshot().Person(ownerID)
+	if err == nil && p.State != people.Erased {
+		return personOwner(p), nil
+	}
+	if err != nil && !errors.Is(err, people.ErrNotFound) {
+		return Owner{}, err
+	}
+	g, err := s.snapshot().Group(ownerID)
+	if err != nil {
+		return Owner{}, notFound(err)
+	}
+	return Owner{g.ID, g.Name, g.Label(), g.Account, nil, g}, nil
+}
+
+// ownerByName also finds those who have another name now.
+func (s *Service) ownerByName(name string) (Owner, error) {
+	ownerID, err := s.snapshot().Named(name)
+	if err != nil {
+		return Owner{}, notFound(err)
+	}
+	return s.owner(ownerID)
+}
+
+func notFound(err error) error {
+	if errors.Is(err, people.ErrNotFound) {
+		return ErrNotFound
+	}
+	return err
+}
+
+// unlessMissing drops ErrNotFound.
+func unlessMissing(err error) error {
+	if errors.Is(err, ErrNotFound) {
+		return nil
+	}
+	return err
+}
+
+// warn logs what is tried again later.
+func (s *Service) warn(ctx context.Context, doing string, err error) {
+	if err != nil && ctx.Err() == nil {
+		s.o.Logger.LogAttrs(ctx, slog.LevelWarn, "work for calendars is put off", slog.String("doing", doing),
+			slog.Any("error", err))
+	}
+}

@@ -1,0 +1,32 @@
+package node
+
+import (
+	"time"
+
+	"grange/internal/api/console"
+	"grange/internal/calendar"
+	"grange/internal/mta/outbound"
+	"grange/internal/worker"
+)
+
+// openCalendars makes what DAV, the console and mail share. It costs nothing until a calendar is used.
+func (n *node) openCalendars(internet *outbound.Network) {
+	n.calendars = calendar.New(calendar.Options{
+		Store: n.store, Catalog: n.catalog, People: n.people, MTA: n.mta, Web: internet.Web(), Language: console.Language,
+		Now: n.clocks.agreed, Logger: n.log,
+	})
+}
+
+func (n *node) invitationTask() worker.Spec {
+	return worker.Spec{
+		Name: "invitations", Description: "Delivers the invitations that could not leave at once",
+		Interval: 3 * time.Minute, Tranquility: 1, Step: n.forAllNodes(n.calendars.Resend),
+	}
+}
+
+func (n *node) calendarTask() worker.Spec {
+	return worker.Spec{
+		Name: "calendars", Description: "Fetches subscribed calendars, and forgets changes after 90 days",
+		Interval: time.Hour, Tranquility: 2, Step: n.forAllNodes(n.calendars.Tend),
+	}
+}
