@@ -22,7 +22,7 @@ func (o *Object) Instances(from, to time.Time, floating *time.Location) ([]Insta
 	return o.series(o.Parts(), floating, new(budget(stepsMax))).list(from, to)
 }
 
-// Any reports whether one of the instances that overlap [from, to) passes the test.
+// Any reports whether one of the instances that overlap [from, to) passes the test. Overrides are tried first.
 func (o *Object) Any(from, to time.Time, floating *time.Location, test func(Instance) bool) (found bool, err error) {
 	err = o.series(o.Parts(), floating, new(budget(stepsMax))).each(from, to, func(in Instance) bool {
 		found = test(in)
