@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -55,6 +56,8 @@ type CheckedName struct {
 type CheckedDNS struct {
 	Names   []CheckedName `json:"names"`
 	Records []string      `json:"records"` // that are missing, as in a zone file
+	// Advised are missing records by which devices would find calendars and contacts.
+	Advised []string `json:"advised,omitempty"`
 }
 
 func (a *app) dnsCheckCommand() *cobra.Command {
@@ -81,6 +84,7 @@ func (a *app) dnsCheckCommand() *cobra.Command {
 			return err
 		}
 		found := checkNames(ctx, resolverAt(server), d.Names, ours)
+		found.Advised = missingServices(ctx, resolverAt(server), d.Services)
 		if err := a.show(found, func(w io.Writer) { found.write(w, ours) }); err != nil {
 			return err
 		}
@@ -148,6 +152,23 @@ func checkNames(ctx context.Context, r *net.Resolver, names []admin.DNSName, our
 	return d
 }
 
+// missingServices gives the records of RFC 6764 that the name server does not show.
+func missingServices(ctx context.Context, r *net.Resolver, services []admin.DNSService) (records []string) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	for _, s := range services {
+		name, host := s.Name+".", s.Host+"."
+		_, found, _ := r.LookupSRV(ctx, "", "", name)
+		if !slices.ContainsFunc(found, func(f *net.SRV) bool { return f.Target == host && f.Port == s.Port }) {
+			records = append(records, fmt.Sprintf("%-40s 3600 IN SRV  0 1 %d %s", name, s.Port, host))
+		}
+		if texts, _ := r.LookupTXT(ctx, name); !slices.Contains(texts, "path="+s.Path) {
+			records = append(records, fmt.Sprintf("%-40s 3600 IN TXT  %q", name, "path="+s.Path))
+		}
+	}
+	return records
+}
+
 func (d *CheckedDNS) wrong() (all []CheckedName) {
 	for _, n := range d.Names {
 		if n.Problem != "" {
@@ -178,5 +199,9 @@ func (d *CheckedDNS) write(w io.Writer, ours []netip.Addr) {
 		for _, r := range d.Records {
 			fmt.Fprintln(w, r)
 		}
+	}
+	if len(d.Advised) > 0 {
+		fmt.Fprintln(w, "\nWith these records, phones find calendars and contacts by a mail address alone:")
+		fmt.Fprintln(w, strings.Join(d.Advised, "\n"))
 	}
 }

@@ -100,6 +100,15 @@ func (s *Service) addressesOf(p *people.Person) ([]string, error) {
 // Addresses are those by which she is invited, the best first, without "mailto:". There is at least one.
 func (h *Home) Addresses() ([]string, error) { return h.s.addressesOf(h.Person) }
 
+// IsCalled also knows her earlier names, which her devices still have in their addresses.
+func (h *Home) IsCalled(name string) bool {
+	if name == h.Person.Name {
+		return true
+	}
+	o, err := h.s.ownerByName(name)
+	return err == nil && o.ID == h.Person.ID
+}
+
 // Principal is somebody, or something, to invite or to share with.
 type Principal struct {
 	// Name is unique among people and groups, and among rooms.

@@ -13,8 +13,9 @@ import (
 func (n *node) openCalendars(internet *outbound.Network) {
 	n.calendars = calendar.New(calendar.Options{
 		Store: n.store, Catalog: n.catalog, People: n.people, MTA: n.mta, Web: internet.Web(), Language: console.Language,
-		Now: n.clocks.agreed, Logger: n.log,
+		Now: n.clocks.agreed, Logger: n.log, Changed: func(_, collection string) { n.push.Changed(collection) },
 	})
+	n.openPush(internet)
 }
 
 func (n *node) invitationTask() worker.Spec {

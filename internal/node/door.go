@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"grange/internal/api/admin"
+	"grange/internal/api/dav/caldav"
 	"grange/internal/config"
 	"grange/internal/route"
 )
@@ -39,6 +40,8 @@ func (n *node) led(next http.Handler) http.Handler {
 	next = n.tellsMailSettings(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch host := route.Names(r.Host)[0]; {
+		case caldav.IsSignpost(r.URL.Path) && n.leadsToCalendars(host):
+			http.Redirect(w, r, n.davURL()+r.URL.EscapedPath(), http.StatusTemporaryRedirect)
 		case n.isConsoleName(host):
 			pages.ServeHTTP(w, r)
 		case host == n.c.DAVDomain && host != "":

@@ -12,7 +12,7 @@ import (
 func (n *node) mailSettings() *autoconfig.Settings {
 	return &autoconfig.Settings{
 		Association: n.c.ConsoleName, Host: n.c.MailHost, Ports: n.mailPorts(), StartTLS: n.mailTLS() != nil,
-		Policy: n.mta.Policy,
+		Policy: n.mta.Policy, DAV: n.calendarsURL(),
 	}
 }
 

@@ -46,7 +46,7 @@ func (n *node) openMTA(context.Context) error {
 	return nil
 }
 
-// startMTA sends mail from each node at which it can be written.
+// startMTA sends mail from each node at which it can be written, and push messages to phones.
 func (n *node) startMTA(context.Context) error {
 	if !n.c.HasMail() && !n.showsConsole() && !n.c.HasDAV() {
 		return nil
@@ -60,6 +60,7 @@ func (n *node) startMTA(context.Context) error {
 	ctx, cancel := context.WithCancel(n.ended)
 	var running sync.WaitGroup
 	running.Go(func() { n.mta.Run(ctx) })
+	running.Go(func() { n.push.Run(ctx) })
 	n.stopMTA = func() {
 		cancel()
 		running.Wait()

@@ -29,6 +29,7 @@ import (
 	"grange/internal/block/remote"
 	"grange/internal/block/replicated"
 	"grange/internal/calendar"
+	"grange/internal/calendar/push"
 	"grange/internal/catalog"
 	"grange/internal/certificates"
 	"grange/internal/cluster"
@@ -122,6 +123,7 @@ type node struct {
 	files      *files.Files
 	mailboxes  *mailbox.Service
 	calendars  *calendar.Service
+	push       *push.Service
 	junk       *junk.Classifier
 	webmail    *console.Mail
 	spool      *spool.Spool

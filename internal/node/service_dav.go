@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"grange/internal/api/dav"
+	"grange/internal/api/dav/caldav"
 	signin "grange/internal/api/identity"
 	"grange/internal/config"
 	"grange/internal/history"
@@ -46,6 +47,8 @@ func (n *node) openDAV(context.Context) error {
 		return nil
 	}
 	var mounts []dav.Mount
+	calendars := caldav.New(caldav.Options{Calendars: n.calendars, Push: n.push, URL: n.davURL})
+	mounts = append(mounts, calendars.Mounts()...)
 	n.dav = dav.New(dav.Options{
 		People: n.people, NameOf: n.mta.NameOf, Attempt: (&signin.Browsers{Trusted: n.trusted}).Attempt, Mounts: mounts,
 		RequestsMax: n.budget.requests, Memory: n.budget.documents, Logger: n.log, RequestEnded: n.davEvents(),

@@ -12,6 +12,16 @@ type DNS struct {
 	Names []DNSName `json:"names"`
 	// Addresses are those at which the nodes are reached from outside, as far as they know.
 	Addresses []string `json:"addresses"`
+	// Services let devices find calendars and contacts by a mail address.
+	Services []DNSService `json:"services,omitempty"`
+}
+
+// DNSService is an SRV record, and the TXT record with its path (RFC 6764).
+type DNSService struct {
+	Name string `json:"name"` // such as _caldavs._tcp.example.org
+	Host string `json:"host"`
+	Port uint16 `json:"port"`
+	Path string `json:"path"`
 }
 
 // DNSName is a name that should lead to a node.
@@ -45,6 +55,11 @@ func (s *Server) dns(r *http.Request) (any, error) {
 	}
 	for _, one := range routes {
 		d.Names = append(d.Names, DNSName{one.Host, "another program"})
+	}
+	if s.o.DNSServices != nil {
+		if d.Services, err = s.o.DNSServices(r.Context()); err != nil {
+			return nil, err
+		}
 	}
 	slices.SortStableFunc(d.Names, func(a, b DNSName) int { return strings.Compare(a.Name, b.Name) })
 	return d, nil

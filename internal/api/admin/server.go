@@ -88,7 +88,9 @@ type Options struct {
 	Objects Objects
 	// DNSNames are the names that should lead to nodes by the settings, and PublicAddresses where these are reached from
 	// outside.
-	DNSNames        func() []DNSName
+	DNSNames func() []DNSName
+	// DNSServices are the SRV records that follow from the settings. Default: none.
+	DNSServices     func(context.Context) ([]DNSService, error)
 	PublicAddresses func(ctx context.Context) []netip.Addr
 	// SiteURL is where visitors find a site by a host name; empty: this node shows none.
 	SiteURL func(host string) string

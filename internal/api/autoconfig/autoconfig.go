@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -31,6 +32,8 @@ type Settings struct {
 	Ports       mta.Ports
 	// StartTLS: the plain ports offer it.
 	StartTLS bool
+	// DAV is where calendars and contacts are; nil: nowhere.
+	DAV *url.URL
 	// Policy is that of a domain; false: it is none of ours.
 	Policy func(domain string) (mtasts.Policy, bool)
 }
@@ -91,6 +94,14 @@ type account struct {
 func (a account) UUID(of string) string {
 	h := sha256.Sum256([]byte(of + a.Address))
 	return fmt.Sprintf("%X-%X-%X-%X-%X", h[:4], h[4:6], h[6:8], h[8:10], h[10:16])
+}
+
+// DAVKinds are the accounts that a profile has besides mail.
+func (a account) DAVKinds() []string {
+	if a.DAV == nil {
+		return nil
+	}
+	return []string{"CalDAV", "CardDAV"}
 }
 
 // Before answers the requests about our domains, and leaves all others to next.

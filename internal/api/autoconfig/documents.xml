@@ -9,9 +9,18 @@
     <outgoingServer type="smtp">
       <hostname>{{.Host}}</hostname>{{template "server" .Outgoing}}
     </outgoingServer>
-  </emailProvider>
+  </emailProvider>{{with .DAV}}
+  <addressBook type="carddav">{{template "dav" .}}
+  </addressBook>
+  <calendar type="caldav">{{template "dav" .}}
+  </calendar>{{end}}
 </clientConfig>
 {{end}}
+
+{{define "dav"}}
+    <username>%EMAILADDRESS%</username>
+    <authentication>http-basic</authentication>
+    <serverURL>{{.}}</serverURL>{{end}}
 
 {{define "server"}}
       <port>{{.Port}}</port>
@@ -73,6 +82,16 @@
     <key>OutgoingMailServerUseSSL</key><{{ne .Outgoing.Security "plain"}}/>
     <key>OutgoingMailServerAuthentication</key><string>EmailAuthPassword</string>
     <key>OutgoingPasswordSameAsIncomingPassword</key><true/>
-  </dict></array>
+  </dict>{{range $kind := .DAVKinds}}<dict>
+    <key>PayloadType</key><string>com.apple.{{if eq . "CalDAV"}}caldav{{else}}carddav{{end}}.account</string>
+    <key>PayloadVersion</key><integer>1</integer>
+    <key>PayloadIdentifier</key><string>{{$.Domain}}.{{$.UUID .}}</string>
+    <key>PayloadUUID</key><string>{{$.UUID .}}</string>
+    <key>{{.}}AccountDescription</key><string>{{html $.Association}}</string>
+    <key>{{.}}HostName</key><string>{{$.DAV.Hostname}}</string>
+    <key>{{.}}Port</key><integer>{{or $.DAV.Port 443}}</integer>
+    <key>{{.}}UseSSL</key><true/>{{with $.Address}}
+    <key>{{$kind}}Username</key><string>{{html .}}</string>{{end}}
+  </dict>{{end}}</array>
 </dict></plist>
 {{end}}

@@ -1,0 +1,304 @@
+// Package push tells phones at once that a calendar or an address book has changed: WebDAV-Push
+// (draft-bitfire-webdav-push) over Web Push (RFC 8030).
+//
+// A message is a hint. It names no content, is sent once by the node that made the change, and may be lost: the phone
+// then learns of the change at its next regular sync. The formats are in docs/formats/push.md.
+package push
+
+import (
+	"cmp"
+	"context"
+	"crypto/ecdh"
+	"crypto/sha256"
+	"errors"
+	"log/slog"
+	"net/http" //nolint:depguard // it is a client of push services, and serves nothing
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"grange/internal/calendar"
+	"grange/internal/catalog"
+	"grange/internal/people"
+	"grange/internal/store"
+	"grange/internal/store/record"
+)
+
+const (
+	// Namespace is that of the draft's XML.
+	Namespace = "https://bitfire.at/webdav-push"
+
+	bucket = catalog.SystemBucket + "push"
+	// lifetime is how long a subscription lasts at most. DAVx5 renews it every day.
+	lifetime = 7 * 24 * time.Hour
+	// devicesMax bounds those of one person for one collection. One more replaces the oldest.
+	devicesMax = 10
+	// waitingMax bounds the changed collections, and the people who wait for a message. More are dropped.
+	waitingMax = 2048
+	sendingMax = 16
+	// pause is the time in which changes are gathered into one message.
+	pause = time.Second
+)
+
+// ErrInvalid reports a subscription without an https address, or without keys.
+var ErrInvalid = errors.New("push: the subscription is not valid")
+
+// Subscription is where a device gets messages, and the keys that they are encrypted to (RFC 8291).
+type Subscription struct {
+	URL       string    `json:"url"`
+	PublicKey []byte    `json:"public_key"`
+	Secret    []byte    `json:"secret"`
+	Expires   time.Time `json:"expires"`
+}
+
+// ID names it among those of a person for a collection.
+func (s *Subscription) ID() string { return digest(s.URL) }
+
+// Topic names a collection in messages.
+func Topic(collection string) string { return digest(collection) }
+
+func digest(text string) string {
+	hash := sha256.Sum256([]byte(text))
+	return encode(hash[:16])
+}
+
+// device is a subscription with the login that made it, and ends with it.
+type device struct {
+	Subscription
+	App   string `json:"app,omitempty"`
+	Epoch uint32 `json:"epoch"`
+}
+
+// subscriber is stored under COLLECTION/PERSON.
+type subscriber struct {
+	Owner   string   `json:"owner"`
+	Devices []device `json:"devices"`
+}
+
+// Options are the parts of a Service. All are needed.
+type Options struct {
+	Store   *store.Store
+	Catalog *catalog.Client
+	People  *people.People
+	// MayRead is that of calendar.Service.
+	MayRead func(ctx context.Context, person, owner, collection string) (bool, error)
+	// Web must not reach into the homes' networks.
+	Web http.RoundTripper
+	// Contact is a URL at which a push service finds the association (RFC 8292, 2.1).
+	Contact string
+	Now     func() time.Time
+	Logger  *slog.Logger
+}
+
+// Service keeps subscriptions, and sends messages while Run runs.
+type Service struct {
+	o       Options
+	wake    chan struct{}
+	sending *semaphore.Weighted
+
+	mu      sync.Mutex
+	changed map[string]bool
+	// due has the collections of which a person is yet to be told. One goroutine works for each person in it, so that
+	// her slow push service holds up nobody else.
+	due map[string][]string
+}
+
+// New starts nothing.
+func New(o Options) *Service {
+	return &Service{
+		o: o, wake: make(chan struct{}, 1), sending: semaphore.NewWeighted(sendingMax),
+		changed: map[string]bool{}, due: map[string][]string{},
+	}
+}
+
+func (s *Service) partition(ctx context.Context) (record.Partition, error) {
+	b, err := s.o.Store.SystemBucket(ctx, bucket)
+	return record.Partition{Store: s.o.Store, Bucket: b, Key: "subscribers"}, err
+}
+
+// update drops the devices that have expired, and writes what edit makes of the rest.
+func (s *Service) update(ctx context.Context, key string, edit func(*subscriber) error) error {
+	p, err := s.partition(ctx)
+	if err != nil {
+		return err
+	}
+	for {
+		one, revision, err := record.Read[subscriber](ctx, p, key)
+		if err != nil && !errors.Is(err, record.ErrNotFound) {
+			return err
+		}
+		one = cmp.Or(one, &subscriber{})
+		one.Devices = slices.DeleteFunc(one.Devices, s.expired)
+		if err := edit(one); err != nil {
+			return err
+		}
+		write := record.Put(key, one, record.AsRead(revision))
+		if len(one.Devices) == 0 {
+			write.Data, write.Deleted = nil, true
+		}
+		if err := p.Change(ctx, write); !errors.Is(err, store.ErrPrecondition) {
+			return err
+		}
+	}
+}
+
+func (s *Service) expired(d device) bool { return !d.Expires.After(s.o.Now()) }
+
+// Subscribe adds or renews a subscription, and sets when it expires.
+func (s *Service) Subscribe(ctx context.Context, by *people.Program, c *calendar.Collection, sub *Subscription) error {
+	u, err := url.Parse(sub.URL)
+	_, badKey := ecdh.P256().NewPublicKey(sub.PublicKey)
+	if err != nil || u.Scheme != "https" || u.Host == "" || len(sub.URL) > 2048 || badKey != nil || len(sub.Secret) != 16 {
+		return ErrInvalid
+	}
+	if now := s.o.Now(); !sub.Expires.After(now) || sub.Expires.After(now.Add(lifetime)) {
+		sub.Expires = now.Add(lifetime)
+	}
+	return s.update(ctx, c.ID+"/"+by.Person.ID, func(one *subscriber) error {
+		others := slices.DeleteFunc(one.Devices, func(d device) bool { return d.URL == sub.URL })
+		one.Owner = c.Owner.ID
+		one.Devices = append(others[max(0, len(others)+1-devicesMax):], device{*sub, by.App, by.Person.Epoch})
+		return nil
+	})
+}
+
+// Unsubscribe ends a subscription of a person. It is calendar.ErrNotFound if she has no such one.
+func (s *Service) Unsubscribe(ctx context.Context, person, collection, id string) error {
+	return s.update(ctx, collection+"/"+person, func(one *subscriber) error {
+		i := slices.IndexFunc(one.Devices, func(d device) bool { return d.ID() == id })
+		if i < 0 {
+			return calendar.ErrNotFound
+		}
+		one.Devices = slices.Delete(one.Devices, i, i+1)
+		return nil
+	})
+}
+
+// Changed notes that a collection has changed. It returns at once.
+func (s *Service) Changed(collection string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.changed) < waitingMax {
+		s.changed[collection] = true
+	}
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Run sends messages, and once a day deletes what has expired, until ctx ends.
+func (s *Service) Run(ctx context.Context) {
+	var telling sync.WaitGroup
+	defer telling.Wait()
+	daily := time.Tick(24 * time.Hour)
+	var gathered <-chan time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-daily:
+			s.each(ctx, "", func(key string, one *subscriber) error {
+				if !slices.ContainsFunc(one.Devices, s.expired) {
+					return nil
+				}
+				return s.update(ctx, key, func(*subscriber) error { return nil })
+			})
+		case <-s.wake:
+			gathered = cmp.Or(gathered, time.After(pause))
+		case <-gathered:
+			s.mu.Lock()
+			changed := s.changed
+			s.changed, gathered = map[string]bool{}, nil
+			s.mu.Unlock()
+			for collection := range changed {
+				s.each(ctx, collection+"/", func(key string, _ *subscriber) error {
+					if _, person, _ := strings.Cut(key, "/"); s.enqueue(person, collection) {
+						telling.Go(func() { s.drain(ctx, person) })
+					}
+					return nil
+				})
+			}
+		}
+	}
+}
+
+func (s *Service) each(ctx context.Context, prefix string, visit func(string, *subscriber) error) {
+	if !s.o.Store.HasServiceBucket(bucket) {
+		return
+	}
+	p, err := s.partition(ctx)
+	if err == nil {
+		err = record.Each(ctx, p, prefix, visit)
+	}
+	s.warn(ctx, err)
+}
+
+func (s *Service) warn(ctx context.Context, err error) {
+	if err != nil && ctx.Err() == nil && !errors.Is(err, record.ErrNotFound) {
+		s.o.Logger.LogAttrs(ctx, slog.LevelWarn, "phones were not told of a change", slog.Any("error", err))
+	}
+}
+
+// enqueue reports whether the caller has to start drain.
+func (s *Service) enqueue(person, collection string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	hers, running := s.due[person]
+	if !running && len(s.due) >= waitingMax || len(hers) >= calendar.CollectionsMax || slices.Contains(hers, collection) {
+		return false
+	}
+	s.due[person] = append(hers, collection)
+	return !running
+}
+
+func (s *Service) drain(ctx context.Context, person string) {
+	for more := true; more; {
+		s.mu.Lock()
+		hers := s.due[person]
+		if s.due[person], more = nil, len(hers) > 0; !more {
+			delete(s.due, person)
+		}
+		s.mu.Unlock()
+		for _, collection := range hers {
+			s.warn(ctx, s.tell(ctx, person, collection))
+		}
+	}
+}
+
+// tell sends to each device of a person whose login and right still hold, and forgets the others.
+func (s *Service) tell(ctx context.Context, person, collection string) error {
+	if err := s.sending.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer s.sending.Release(1)
+	p, err := s.partition(ctx)
+	if err != nil {
+		return err
+	}
+	one, _, err := record.Read[subscriber](ctx, p, collection+"/"+person)
+	if err != nil {
+		return err
+	}
+	for _, d := range slices.DeleteFunc(one.Devices, s.expired) {
+		keep := false
+		err := s.o.People.Holds(ctx, &people.Program{Person: &people.Person{ID: person, Epoch: d.Epoch}, App: d.App})
+		if err == nil {
+			keep, err = s.o.MayRead(ctx, person, one.Owner, collection)
+		}
+		if err == nil && keep {
+			keep, err = s.send(ctx, &d.Subscription, Topic(collection))
+		}
+		if err == nil && !keep || errors.Is(err, people.ErrRefused) {
+			err = s.Unsubscribe(ctx, person, collection, d.ID())
+		}
+		if err != nil && !errors.Is(err, calendar.ErrNotFound) {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,58 @@
+"""Stores the sample files of four packages. Each entry comes back as written, or is refused with an answer that says so.
+
+Some samples are broken on purpose. Many have the same UID, so each UID gets the number of its file.
+"""
+
+import collections
+import json
+import pathlib
+import re
+import sys
+from xml.etree import ElementTree
+
+from dav import CALENDAR, CONTACTS, SPACES, must, request
+
+count = collections.Counter()
+
+
+def numbered(data, number):
+    return re.sub(rb"(?im)^(UID(;[^:\n]*)?:)(?=\S)", rb"\g<1>%d-" % number, data)
+
+
+def entries(data):
+    """Gives them with LF for CRLF, and without the UIDs that the server adds where there is none."""
+    data = re.sub(rb"(?m)^UID:([0-9a-f]{32})?\n", b"", re.sub(rb"\r+\n?", b"\n", data))
+    return [found[0] for found in re.finditer(rb"(?ms)^BEGIN:(VEVENT|VTODO|VJOURNAL)$.*?^END:\1$", data)]
+
+
+imported = []
+for file in sorted(pathlib.Path(sys.argv[3]).rglob("*.ics")):
+    count["files"] += 1
+    data = numbered(file.read_bytes(), count["files"])
+    if b"BEGIN:VCALENDAR" not in data.upper():
+        data = b"BEGIN:VCALENDAR\n" + data + b"\nEND:VCALENDAR\n"
+    status, answer = request("POST", CALENDAR, data, Content_Type="text/calendar")
+    assert status in (200, 403), (file, status, answer)
+    imported.append((file, entries(data), status == 403 or json.loads(answer)["refused"] > 0))
+exported = set(entries(must("GET", CALENDAR)))
+for file, written, told in imported:
+    for entry in written:
+        assert entry in exported or told, (file, entry)
+        count["entries" if entry in exported else "refused"] += 1
+
+for file in sorted(pathlib.Path(sys.argv[3]).rglob("*.vcf")):
+    count["files"] += 1
+    for card in re.findall(rb"(?ims)^BEGIN:VCARD.*?^END:VCARD\s*", file.read_bytes()):
+        card, path = numbered(card, count["cards"]), f"{CONTACTS}{count['cards']}.vcf"
+        status, answer = request("PUT", path, card)
+        assert status == 201 and must("GET", path) == card or status == 403, (file, status, answer)
+        count["cards" if status == 201 else "refused"] += 1
+
+# None of them breaks a report about all.
+WEEK = 'start="20200302T000000Z" end="20200309T000000Z"'
+assert len(ElementTree.fromstring(must("REPORT", CALENDAR, f"<C:calendar-query {SPACES}><prop><C:calendar-data>"
+                                       f"<C:expand {WEEK}/></C:calendar-data></prop></C:calendar-query>"))) > 1000
+assert len(ElementTree.fromstring(must("REPORT", CONTACTS, '<addressbook-query xmlns="urn:ietf:params:xml:ns:carddav">'
+                                       '<D:prop xmlns:D="DAV:"><address-data/></D:prop></addressbook-query>'))) > 100
+print(dict(count))
+assert count["files"] > 1500 and count["refused"] < count["entries"] / 50

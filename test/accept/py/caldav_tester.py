@@ -1,0 +1,19 @@
+"""Runs caldav-server-tester with two people who invite each other. docs/caldav.md explains the known deviations."""
+
+import json
+import os
+import pathlib
+import subprocess
+import sys
+
+KNOWN = set()
+
+url, ada, bob, directory = sys.argv[1:]
+settings = pathlib.Path(directory, "calendar.conf")
+settings.write_text(json.dumps({
+    name: {"caldav_url": url + "/dav/", "caldav_username": name, "caldav_password": password}
+    for name, password in [("ada", ada), ("bob", bob)]}))
+report = (subprocess.check_output(
+    [pathlib.Path(sys.executable).with_name("caldav-server-tester"), "--format", "text",
+     "--config-section", "ada", "--config-section", "bob"], env=os.environ | {"CALDAV_CONFIG_FILE": str(settings)}))
+print(report.decode())
