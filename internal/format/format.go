@@ -40,6 +40,9 @@ const (
 	// Three is read by the programs that know people.
 	Three
 
+	// Four is read by the programs that know the locks and properties of files.
+	Four
+
 	// next is one more than the newest.
 	next
 )

@@ -90,6 +90,9 @@ var since = format.Table{
 	"fence":            format.One,
 	"require_layout":   format.Two,
 	"model":            format.Two,
+	"lock_file":        format.Four,
+	"unlock_files":     format.Four,
+	"set_properties":   format.Four,
 }
 
 // Result is what a command returns. Its versions come without Bucket, Key, Lock and Meta: the caller has them, and

@@ -78,6 +78,9 @@ func (s *Sites) Deploy(ctx context.Context, name string, p *Plan, next func() (i
 	}
 	r := Release{Message: p.Message, Changed: len(p.Files), Deleted: len(p.Deletes)}
 	r.Seq, err = d.batch.Commit(ctx)
+	if errors.Is(err, store.ErrFileLocked) {
+		return nil, errFileLocked
+	}
 	if changed, ok := errors.AsType[*store.ChangedError](err); ok {
 		return nil, Changed.refuse(
 			"somebody else has changed %s meanwhile, so that nothing was deployed: look at it, and "+
@@ -247,3 +250,5 @@ func (d *deploy) checkIndex(ctx context.Context, p *Plan) error {
 	}
 	return err
 }
+
+var errFileLocked = &RefusedError{Message: "somebody has a file of the site open and locked: the console tells who"}

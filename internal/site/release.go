@@ -290,7 +290,9 @@ func (s *Sites) goBack(ctx context.Context, b *catalog.Bucket, to *Release) (*Re
 	if err := together.Wait(); err != nil {
 		return nil, err
 	}
-	if r.Seq, err = batch.Commit(ctx); err != nil {
+	if r.Seq, err = batch.Commit(ctx); errors.Is(err, store.ErrFileLocked) {
+		return nil, errFileLocked
+	} else if err != nil {
 		return nil, err
 	}
 	return s.note(ctx, b, r)

@@ -122,7 +122,7 @@ func (t *Batch) add(p object.Put, placed Layout) error {
 }
 
 func metaBytes(m *object.Meta) (n int) {
-	for _, pairs := range []map[string]string{m.Headers, m.User} {
+	for _, pairs := range []map[string]string{m.Headers, m.User, m.Properties} {
 		for name, value := range pairs {
 			n += len(name) + len(value) + 8
 		}

@@ -11,8 +11,15 @@ import (
 )
 
 // DeleteVersions deletes all objects that a bucket has and ever had. What Object Lock protects stays, and is the error
-// when all else is gone.
+// when all else is gone. File locks are broken.
 func (s *Store) DeleteVersions(ctx context.Context, b *catalog.Bucket) error {
+	locks, err := s.FileLocks(ctx, b)
+	if err == nil {
+		err = s.UnlockFiles(ctx, b, locks)
+	}
+	if err != nil {
+		return err
+	}
 	var kept error
 	for q := (object.VersionsQuery{Max: object.ListMax}); ; {
 		page, err := s.ListVersions(ctx, b, q)

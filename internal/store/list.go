@@ -12,7 +12,9 @@ import (
 
 // List lists current objects in the order of their keys. It is complete, or an error.
 func (s *Store) List(ctx context.Context, b *catalog.Bucket, o ListOptions) (object.ListPage, error) {
-	q := object.ListQuery{Bucket: b.ID, Prefix: o.Prefix, Delimiter: o.Delimiter, After: o.After, Max: o.Max}
+	q := object.ListQuery{
+		Bucket: b.ID, Prefix: o.Prefix, Delimiter: o.Delimiter, After: o.After, Max: o.Max, Meta: o.Meta,
+	}
 	a, err := s.list(ctx, b, q)
 	if err != nil {
 		return object.ListPage{}, err

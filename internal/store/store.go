@@ -182,6 +182,8 @@ func refusal(c engine.Code) error {
 		return ErrQuota
 	case engine.Locked:
 		return ErrLocked
+	case engine.FileLocked:
+		return ErrFileLocked
 	case engine.NoObjectLock:
 		return ErrNoObjectLock
 	case engine.StateConflict:

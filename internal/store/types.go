@@ -212,6 +212,7 @@ type ListOptions struct {
 	Delimiter string
 	After     string // exclusive
 	Max       int
+	Meta      bool
 }
 
 // BucketOptions describe a CreateBucket.

@@ -96,6 +96,7 @@ var domainCodes = []struct {
 	{store.ErrNoObject, NoSuchKey},
 	{store.ErrDeleteMarker, MethodNotAllowed},
 	{store.ErrLocked, AccessDenied},
+	{store.ErrFileLocked, AccessDenied},
 	{store.ErrNoObjectLock, InvalidRequest},
 	{store.ErrBucketState, InvalidBucketState},
 	{store.ErrPrecondition, PreconditionFailed},
@@ -128,6 +129,7 @@ var domainCodes = []struct {
 // domainMessages are the texts of AWS where the code alone says too little.
 var domainMessages = map[error]string{
 	store.ErrLocked:       "Access Denied because object protected by object lock.",
+	store.ErrFileLocked:   "Somebody has locked the file by WebDAV. The console tells who, and can unlock it.",
 	store.ErrNoObjectLock: "Bucket is missing Object Lock Configuration",
 
 	store.ErrKeyNeeded: "The object was stored using a form of Server Side Encryption. The correct parameters " +

@@ -62,7 +62,8 @@ type BucketStats struct {
 type BucketState struct {
 	Seq uint64 // the last that was given
 	BucketRules
-	Notifies bool // there is a Notification
+	Notifies  bool  // there is a Notification
+	FileLocks int64 // how many are stored
 	BucketStats
 }
 
@@ -70,7 +71,7 @@ type BucketState struct {
 func BucketFromPB(m *indexpb.Bucket) BucketState {
 	return BucketState{
 		Seq: m.GetNextSeq(), BucketRules: BucketRules{Versioning(m.GetVersioning()), LockRuleFromPB(m.GetLock())},
-		Notifies: m.GetNotifies(), BucketStats: BucketStats{
+		Notifies: m.GetNotifies(), FileLocks: m.GetFileLocks(), BucketStats: BucketStats{
 			Objects: m.GetObjects(), Versions: m.GetVersions(), Bytes: m.GetBytes(),
 			Uploads: m.GetUploads(), UploadBytes: m.GetUploadBytes(),
 			Items: m.GetItems(), ItemBytes: m.GetItemBytes(), Sealed: m.GetSealed(),
@@ -82,7 +83,7 @@ func BucketFromPB(m *indexpb.Bucket) BucketState {
 func (s *BucketState) ToPB() *indexpb.Bucket {
 	return &indexpb.Bucket{
 		NextSeq: s.Seq, Objects: s.Objects, Versions: s.Versions, Bytes: s.Bytes, Uploads: s.Uploads,
-		UploadBytes: s.UploadBytes, Items: s.Items, ItemBytes: s.ItemBytes,
+		UploadBytes: s.UploadBytes, Items: s.Items, ItemBytes: s.ItemBytes, FileLocks: s.FileLocks,
 		Sealed: s.Sealed, Versioning: uint32(s.Versioning), Lock: LockRuleToPB(s.Lock), Notifies: s.Notifies,
 	}
 }

@@ -71,6 +71,8 @@ const (
 	// OldLayout: the blocks were placed by a layout that may not be relied on any more: put them by the newest one, and
 	// retry.
 	OldLayout
+	// FileLocked: somebody holds a file lock that forbids the change (WebDAV: 423).
+	FileLocked
 )
 
 var codeNames = [...]string{
@@ -80,7 +82,7 @@ var codeNames = [...]string{
 	NotEmpty:     "not empty", QuotaExceeded: "quota exceeded", Locked: "locked",
 	NoObjectLock: "no object lock", StateConflict: "state conflict", IsDeleteMarker: "is a delete marker",
 	Invalid:  "invalid",
-	OldBasis: "old basis", OldLayout: "old layout",
+	OldBasis: "old basis", OldLayout: "old layout", FileLocked: "file locked",
 }
 
 // String is the name that logs and tests show.

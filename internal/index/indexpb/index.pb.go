@@ -207,6 +207,7 @@ type Bucket struct {
 	Notifies      bool                   `protobuf:"varint,10,opt,name=notifies,proto3" json:"notifies,omitempty"`    // there is a Notification
 	Items         int64                  `protobuf:"varint,11,opt,name=items,proto3" json:"items,omitempty"`
 	ItemBytes     int64                  `protobuf:"varint,12,opt,name=item_bytes,json=itemBytes,proto3" json:"item_bytes,omitempty"`
+	FileLocks     int64                  `protobuf:"varint,13,opt,name=file_locks,json=fileLocks,proto3" json:"file_locks,omitempty"` // rows of FileLock
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -321,6 +322,13 @@ func (x *Bucket) GetItems() int64 {
 func (x *Bucket) GetItemBytes() int64 {
 	if x != nil {
 		return x.ItemBytes
+	}
+	return 0
+}
+
+func (x *Bucket) GetFileLocks() int64 {
+	if x != nil {
+		return x.FileLocks
 	}
 	return 0
 }
@@ -1132,8 +1140,9 @@ type Meta struct {
 	Tags              []*Pair                `protobuf:"bytes,3,rep,name=tags,proto3" json:"tags,omitempty"`       // in the client's order
 	ChecksumAlgorithm uint32                 `protobuf:"varint,4,opt,name=checksum_algorithm,json=checksumAlgorithm,proto3" json:"checksum_algorithm,omitempty"`
 	ChecksumType      uint32                 `protobuf:"varint,5,opt,name=checksum_type,json=checksumType,proto3" json:"checksum_type,omitempty"`
-	Acl               []byte                 `protobuf:"bytes,6,opt,name=acl,proto3" json:"acl,omitempty"`           // the access control list in the form of internal/access/acl; absent: private
-	Envelope          []byte                 `protobuf:"bytes,7,opt,name=envelope,proto3" json:"envelope,omitempty"` // the sealed data key in the form of internal/seal; absent: the content is not encrypted
+	Acl               []byte                 `protobuf:"bytes,6,opt,name=acl,proto3" json:"acl,omitempty"`               // the access control list in the form of internal/access/acl; absent: private
+	Envelope          []byte                 `protobuf:"bytes,7,opt,name=envelope,proto3" json:"envelope,omitempty"`     // the sealed data key in the form of internal/seal; absent: the content is not encrypted
+	Properties        []*Pair                `protobuf:"bytes,8,rep,name=properties,proto3" json:"properties,omitempty"` // of WebDAV, by name
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -1213,6 +1222,13 @@ func (x *Meta) GetAcl() []byte {
 func (x *Meta) GetEnvelope() []byte {
 	if x != nil {
 		return x.Envelope
+	}
+	return nil
+}
+
+func (x *Meta) GetProperties() []*Pair {
+	if x != nil {
+		return x.Properties
 	}
 	return nil
 }
@@ -1898,6 +1914,7 @@ type Condition struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	IfMatch       [][]byte               `protobuf:"bytes,1,rep,name=if_match,json=ifMatch,proto3" json:"if_match,omitempty"`
 	IfNoneMatch   [][]byte               `protobuf:"bytes,2,rep,name=if_none_match,json=ifNoneMatch,proto3" json:"if_none_match,omitempty"`
+	LockTokens    [][]byte               `protobuf:"bytes,3,rep,name=lock_tokens,json=lockTokens,proto3" json:"lock_tokens,omitempty"` // of the file locks that the writer holds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1942,6 +1959,13 @@ func (x *Condition) GetIfMatch() [][]byte {
 func (x *Condition) GetIfNoneMatch() [][]byte {
 	if x != nil {
 		return x.IfNoneMatch
+	}
+	return nil
+}
+
+func (x *Condition) GetLockTokens() [][]byte {
+	if x != nil {
+		return x.LockTokens
 	}
 	return nil
 }
@@ -3866,6 +3890,295 @@ func (x *Imported) GetUpload() []byte {
 	return nil
 }
 
+// FileLock is a write lock of WebDAV.
+type FileLock struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Token         []byte                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	Key           []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"` // empty, or with "/" at its end: a folder
+	Deep          bool                   `protobuf:"varint,3,opt,name=deep,proto3" json:"deep,omitempty"`
+	Shared        bool                   `protobuf:"varint,4,opt,name=shared,proto3" json:"shared,omitempty"`
+	Ends          int64                  `protobuf:"varint,5,opt,name=ends,proto3" json:"ends,omitempty"` // milliseconds since 1970
+	Person        []byte                 `protobuf:"bytes,6,opt,name=person,proto3" json:"person,omitempty"`
+	Note          []byte                 `protobuf:"bytes,7,opt,name=note,proto3" json:"note,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FileLock) Reset() {
+	*x = FileLock{}
+	mi := &file_index_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FileLock) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FileLock) ProtoMessage() {}
+
+func (x *FileLock) ProtoReflect() protoreflect.Message {
+	mi := &file_index_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FileLock.ProtoReflect.Descriptor instead.
+func (*FileLock) Descriptor() ([]byte, []int) {
+	return file_index_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *FileLock) GetToken() []byte {
+	if x != nil {
+		return x.Token
+	}
+	return nil
+}
+
+func (x *FileLock) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *FileLock) GetDeep() bool {
+	if x != nil {
+		return x.Deep
+	}
+	return false
+}
+
+func (x *FileLock) GetShared() bool {
+	if x != nil {
+		return x.Shared
+	}
+	return false
+}
+
+func (x *FileLock) GetEnds() int64 {
+	if x != nil {
+		return x.Ends
+	}
+	return 0
+}
+
+func (x *FileLock) GetPerson() []byte {
+	if x != nil {
+		return x.Person
+	}
+	return nil
+}
+
+func (x *FileLock) GetNote() []byte {
+	if x != nil {
+		return x.Note
+	}
+	return nil
+}
+
+type LockFile struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bucket        uint64                 `protobuf:"varint,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Lock          *FileLock              `protobuf:"bytes,2,opt,name=lock,proto3" json:"lock,omitempty"`    // without ends
+	Lasts         int64                  `protobuf:"varint,3,opt,name=lasts,proto3" json:"lasts,omitempty"` // milliseconds
+	Refresh       bool                   `protobuf:"varint,4,opt,name=refresh,proto3" json:"refresh,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LockFile) Reset() {
+	*x = LockFile{}
+	mi := &file_index_proto_msgTypes[51]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LockFile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LockFile) ProtoMessage() {}
+
+func (x *LockFile) ProtoReflect() protoreflect.Message {
+	mi := &file_index_proto_msgTypes[51]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LockFile.ProtoReflect.Descriptor instead.
+func (*LockFile) Descriptor() ([]byte, []int) {
+	return file_index_proto_rawDescGZIP(), []int{51}
+}
+
+func (x *LockFile) GetBucket() uint64 {
+	if x != nil {
+		return x.Bucket
+	}
+	return 0
+}
+
+func (x *LockFile) GetLock() *FileLock {
+	if x != nil {
+		return x.Lock
+	}
+	return nil
+}
+
+func (x *LockFile) GetLasts() int64 {
+	if x != nil {
+		return x.Lasts
+	}
+	return 0
+}
+
+func (x *LockFile) GetRefresh() bool {
+	if x != nil {
+		return x.Refresh
+	}
+	return false
+}
+
+type UnlockFiles struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bucket        uint64                 `protobuf:"varint,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Tokens        [][]byte               `protobuf:"bytes,2,rep,name=tokens,proto3" json:"tokens,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnlockFiles) Reset() {
+	*x = UnlockFiles{}
+	mi := &file_index_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnlockFiles) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnlockFiles) ProtoMessage() {}
+
+func (x *UnlockFiles) ProtoReflect() protoreflect.Message {
+	mi := &file_index_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnlockFiles.ProtoReflect.Descriptor instead.
+func (*UnlockFiles) Descriptor() ([]byte, []int) {
+	return file_index_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *UnlockFiles) GetBucket() uint64 {
+	if x != nil {
+		return x.Bucket
+	}
+	return 0
+}
+
+func (x *UnlockFiles) GetTokens() [][]byte {
+	if x != nil {
+		return x.Tokens
+	}
+	return nil
+}
+
+type SetProperties struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bucket        uint64                 `protobuf:"varint,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Key           []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	User          []*Pair                `protobuf:"bytes,3,rep,name=user,proto3" json:"user,omitempty"`             // one without a value is removed
+	Properties    []*Pair                `protobuf:"bytes,4,rep,name=properties,proto3" json:"properties,omitempty"` // the same
+	Condition     *Condition             `protobuf:"bytes,5,opt,name=condition,proto3" json:"condition,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetProperties) Reset() {
+	*x = SetProperties{}
+	mi := &file_index_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetProperties) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetProperties) ProtoMessage() {}
+
+func (x *SetProperties) ProtoReflect() protoreflect.Message {
+	mi := &file_index_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetProperties.ProtoReflect.Descriptor instead.
+func (*SetProperties) Descriptor() ([]byte, []int) {
+	return file_index_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *SetProperties) GetBucket() uint64 {
+	if x != nil {
+		return x.Bucket
+	}
+	return 0
+}
+
+func (x *SetProperties) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *SetProperties) GetUser() []*Pair {
+	if x != nil {
+		return x.User
+	}
+	return nil
+}
+
+func (x *SetProperties) GetProperties() []*Pair {
+	if x != nil {
+		return x.Properties
+	}
+	return nil
+}
+
+func (x *SetProperties) GetCondition() *Condition {
+	if x != nil {
+		return x.Condition
+	}
+	return nil
+}
+
 type Command struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Origin *Origin                `protobuf:"bytes,50,opt,name=origin,proto3" json:"origin,omitempty"` // absent: the store itself
@@ -3894,6 +4207,9 @@ type Command struct {
 	//	*Command_BeginImport
 	//	*Command_Import
 	//	*Command_ChangeMany
+	//	*Command_LockFile
+	//	*Command_UnlockFiles
+	//	*Command_SetProperties
 	//	*Command_Fence
 	//	*Command_RequireLayout
 	//	*Command_Model
@@ -3906,7 +4222,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_index_proto_msgTypes[50]
+	mi := &file_index_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3918,7 +4234,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[50]
+	mi := &file_index_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3931,7 +4247,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{50}
+	return file_index_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Command) GetOrigin() *Origin {
@@ -4155,6 +4471,33 @@ func (x *Command) GetChangeMany() *ChangeMany {
 	return nil
 }
 
+func (x *Command) GetLockFile() *LockFile {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_LockFile); ok {
+			return x.LockFile
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetUnlockFiles() *UnlockFiles {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_UnlockFiles); ok {
+			return x.UnlockFiles
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetSetProperties() *SetProperties {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_SetProperties); ok {
+			return x.SetProperties
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetFence() *Fence {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_Fence); ok {
@@ -4285,6 +4628,18 @@ type Command_ChangeMany struct {
 	ChangeMany *ChangeMany `protobuf:"bytes,23,opt,name=change_many,json=changeMany,proto3,oneof"`
 }
 
+type Command_LockFile struct {
+	LockFile *LockFile `protobuf:"bytes,24,opt,name=lock_file,json=lockFile,proto3,oneof"`
+}
+
+type Command_UnlockFiles struct {
+	UnlockFiles *UnlockFiles `protobuf:"bytes,25,opt,name=unlock_files,json=unlockFiles,proto3,oneof"`
+}
+
+type Command_SetProperties struct {
+	SetProperties *SetProperties `protobuf:"bytes,26,opt,name=set_properties,json=setProperties,proto3,oneof"`
+}
+
 type Command_Fence struct {
 	Fence *Fence `protobuf:"bytes,30,opt,name=fence,proto3,oneof"`
 }
@@ -4343,6 +4698,12 @@ func (*Command_Import) isCommand_Kind() {}
 
 func (*Command_ChangeMany) isCommand_Kind() {}
 
+func (*Command_LockFile) isCommand_Kind() {}
+
+func (*Command_UnlockFiles) isCommand_Kind() {}
+
+func (*Command_SetProperties) isCommand_Kind() {}
+
 func (*Command_Fence) isCommand_Kind() {}
 
 func (*Command_RequireLayout) isCommand_Kind() {}
@@ -4361,7 +4722,7 @@ type ModelCommand struct {
 
 func (x *ModelCommand) Reset() {
 	*x = ModelCommand{}
-	mi := &file_index_proto_msgTypes[51]
+	mi := &file_index_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4373,7 +4734,7 @@ func (x *ModelCommand) String() string {
 func (*ModelCommand) ProtoMessage() {}
 
 func (x *ModelCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[51]
+	mi := &file_index_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4386,7 +4747,7 @@ func (x *ModelCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ModelCommand.ProtoReflect.Descriptor instead.
 func (*ModelCommand) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{51}
+	return file_index_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ModelCommand) GetModel() uint32 {
@@ -4419,7 +4780,7 @@ type Fence struct {
 
 func (x *Fence) Reset() {
 	*x = Fence{}
-	mi := &file_index_proto_msgTypes[52]
+	mi := &file_index_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4431,7 +4792,7 @@ func (x *Fence) String() string {
 func (*Fence) ProtoMessage() {}
 
 func (x *Fence) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[52]
+	mi := &file_index_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4444,7 +4805,7 @@ func (x *Fence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fence.ProtoReflect.Descriptor instead.
 func (*Fence) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{52}
+	return file_index_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Fence) GetRevision() uint64 {
@@ -4463,7 +4824,7 @@ type RequireLayout struct {
 
 func (x *RequireLayout) Reset() {
 	*x = RequireLayout{}
-	mi := &file_index_proto_msgTypes[53]
+	mi := &file_index_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4475,7 +4836,7 @@ func (x *RequireLayout) String() string {
 func (*RequireLayout) ProtoMessage() {}
 
 func (x *RequireLayout) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[53]
+	mi := &file_index_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4488,7 +4849,7 @@ func (x *RequireLayout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequireLayout.ProtoReflect.Descriptor instead.
 func (*RequireLayout) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{53}
+	return file_index_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RequireLayout) GetLayout() uint64 {
@@ -4517,7 +4878,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_index_proto_msgTypes[54]
+	mi := &file_index_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4529,7 +4890,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[54]
+	mi := &file_index_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4542,7 +4903,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{54}
+	return file_index_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Result) GetCode() uint32 {
@@ -4636,7 +4997,7 @@ const file_index_proto_rawDesc = "" +
 	"\awaiting\x18\x06 \x01(\x04R\awaiting\x12\x12\n" +
 	"\x04lost\x18\a \x01(\x04R\x04lost\x12\x14\n" +
 	"\x05fence\x18\x14 \x01(\x04R\x05fence\x12\x16\n" +
-	"\x06layout\x18\x15 \x01(\x04R\x06layout\"\xe1\x02\n" +
+	"\x06layout\x18\x15 \x01(\x04R\x06layout\"\x80\x03\n" +
 	"\x06Bucket\x12\x19\n" +
 	"\bnext_seq\x18\x01 \x01(\x04R\anextSeq\x12\x18\n" +
 	"\aobjects\x18\x02 \x01(\x03R\aobjects\x12\x1a\n" +
@@ -4653,7 +5014,9 @@ const file_index_proto_rawDesc = "" +
 	" \x01(\bR\bnotifies\x12\x14\n" +
 	"\x05items\x18\v \x01(\x03R\x05items\x12\x1d\n" +
 	"\n" +
-	"item_bytes\x18\f \x01(\x03R\titemBytes\"\x8f\x01\n" +
+	"item_bytes\x18\f \x01(\x03R\titemBytes\x12\x1d\n" +
+	"\n" +
+	"file_locks\x18\r \x01(\x03R\tfileLocks\"\x8f\x01\n" +
 	"\fNotification\x12\x1f\n" +
 	"\vbucket_name\x18\x01 \x01(\fR\n" +
 	"bucketName\x12\x14\n" +
@@ -4721,7 +5084,7 @@ const file_index_proto_rawDesc = "" +
 	"\x04lock\x18\x0f \x01(\v2\x12.grange.index.LockR\x04lock\"0\n" +
 	"\x04Pair\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value\"\x86\x02\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\"\xba\x02\n" +
 	"\x04Meta\x12,\n" +
 	"\aheaders\x18\x01 \x03(\v2\x12.grange.index.PairR\aheaders\x12&\n" +
 	"\x04user\x18\x02 \x03(\v2\x12.grange.index.PairR\x04user\x12&\n" +
@@ -4729,7 +5092,10 @@ const file_index_proto_rawDesc = "" +
 	"\x12checksum_algorithm\x18\x04 \x01(\rR\x11checksumAlgorithm\x12#\n" +
 	"\rchecksum_type\x18\x05 \x01(\rR\fchecksumType\x12\x10\n" +
 	"\x03acl\x18\x06 \x01(\fR\x03acl\x12\x1a\n" +
-	"\benvelope\x18\a \x01(\fR\benvelope\"`\n" +
+	"\benvelope\x18\a \x01(\fR\benvelope\x122\n" +
+	"\n" +
+	"properties\x18\b \x03(\v2\x12.grange.index.PairR\n" +
+	"properties\"`\n" +
 	"\x06Extent\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\rR\x04size\x12\x16\n" +
@@ -4791,10 +5157,12 @@ const file_index_proto_rawDesc = "" +
 	"\x06UPLOAD\x10\x03\x12\n" +
 	"\n" +
 	"\x06BUCKET\x10\x04\x12\v\n" +
-	"\aEXTENTS\x10\x05\"J\n" +
+	"\aEXTENTS\x10\x05\"k\n" +
 	"\tCondition\x12\x19\n" +
 	"\bif_match\x18\x01 \x03(\fR\aifMatch\x12\"\n" +
-	"\rif_none_match\x18\x02 \x03(\fR\vifNoneMatch\"8\n" +
+	"\rif_none_match\x18\x02 \x03(\fR\vifNoneMatch\x12\x1f\n" +
+	"\vlock_tokens\x18\x03 \x03(\fR\n" +
+	"lockTokens\"8\n" +
 	"\x06Limits\x12\x14\n" +
 	"\x05bytes\x18\x01 \x01(\x03R\x05bytes\x12\x18\n" +
 	"\aobjects\x18\x02 \x01(\x03R\aobjects\"\xd7\x02\n" +
@@ -4953,7 +5321,31 @@ const file_index_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12,\n" +
 	"\x06record\x18\x02 \x01(\v2\x14.grange.index.RecordR\x06record\x12/\n" +
 	"\apayload\x18\x03 \x01(\v2\x15.grange.index.PayloadR\apayload\x12\x16\n" +
-	"\x06upload\x18\x04 \x01(\fR\x06upload\"\xaf\f\n" +
+	"\x06upload\x18\x04 \x01(\fR\x06upload\"\x9e\x01\n" +
+	"\bFileLock\x12\x14\n" +
+	"\x05token\x18\x01 \x01(\fR\x05token\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\x12\x12\n" +
+	"\x04deep\x18\x03 \x01(\bR\x04deep\x12\x16\n" +
+	"\x06shared\x18\x04 \x01(\bR\x06shared\x12\x12\n" +
+	"\x04ends\x18\x05 \x01(\x03R\x04ends\x12\x16\n" +
+	"\x06person\x18\x06 \x01(\fR\x06person\x12\x12\n" +
+	"\x04note\x18\a \x01(\fR\x04note\"~\n" +
+	"\bLockFile\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12*\n" +
+	"\x04lock\x18\x02 \x01(\v2\x16.grange.index.FileLockR\x04lock\x12\x14\n" +
+	"\x05lasts\x18\x03 \x01(\x03R\x05lasts\x12\x18\n" +
+	"\arefresh\x18\x04 \x01(\bR\arefresh\"=\n" +
+	"\vUnlockFiles\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x16\n" +
+	"\x06tokens\x18\x02 \x03(\fR\x06tokens\"\xcc\x01\n" +
+	"\rSetProperties\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\x12&\n" +
+	"\x04user\x18\x03 \x03(\v2\x12.grange.index.PairR\x04user\x122\n" +
+	"\n" +
+	"properties\x18\x04 \x03(\v2\x12.grange.index.PairR\n" +
+	"properties\x125\n" +
+	"\tcondition\x18\x05 \x01(\v2\x17.grange.index.ConditionR\tcondition\"\xec\r\n" +
 	"\aCommand\x12,\n" +
 	"\x06origin\x182 \x01(\v2\x14.grange.index.OriginR\x06origin\x12%\n" +
 	"\x03put\x18\x01 \x01(\v2\x11.grange.index.PutH\x00R\x03put\x12.\n" +
@@ -4982,7 +5374,10 @@ const file_index_proto_rawDesc = "" +
 	"\fbegin_import\x18\x15 \x01(\v2\x19.grange.index.BeginImportH\x00R\vbeginImport\x12.\n" +
 	"\x06import\x18\x16 \x01(\v2\x14.grange.index.ImportH\x00R\x06import\x12;\n" +
 	"\vchange_many\x18\x17 \x01(\v2\x18.grange.index.ChangeManyH\x00R\n" +
-	"changeMany\x12+\n" +
+	"changeMany\x125\n" +
+	"\tlock_file\x18\x18 \x01(\v2\x16.grange.index.LockFileH\x00R\blockFile\x12>\n" +
+	"\funlock_files\x18\x19 \x01(\v2\x19.grange.index.UnlockFilesH\x00R\vunlockFiles\x12D\n" +
+	"\x0eset_properties\x18\x1a \x01(\v2\x1b.grange.index.SetPropertiesH\x00R\rsetProperties\x12+\n" +
 	"\x05fence\x18\x1e \x01(\v2\x13.grange.index.FenceH\x00R\x05fence\x12D\n" +
 	"\x0erequire_layout\x18\x1f \x01(\v2\x1b.grange.index.RequireLayoutH\x00R\rrequireLayout\x122\n" +
 	"\x05model\x18( \x01(\v2\x1a.grange.index.ModelCommandH\x00R\x05model\x12\x14\n" +
@@ -5024,7 +5419,7 @@ func file_index_proto_rawDescGZIP() []byte {
 }
 
 var file_index_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_index_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
+var file_index_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
 var file_index_proto_goTypes = []any{
 	(Release_Kind)(0),        // 0: grange.index.Release.Kind
 	(*Machine)(nil),          // 1: grange.index.Machine
@@ -5077,11 +5472,15 @@ var file_index_proto_goTypes = []any{
 	(*BeginImport)(nil),      // 48: grange.index.BeginImport
 	(*Import)(nil),           // 49: grange.index.Import
 	(*Imported)(nil),         // 50: grange.index.Imported
-	(*Command)(nil),          // 51: grange.index.Command
-	(*ModelCommand)(nil),     // 52: grange.index.ModelCommand
-	(*Fence)(nil),            // 53: grange.index.Fence
-	(*RequireLayout)(nil),    // 54: grange.index.RequireLayout
-	(*Result)(nil),           // 55: grange.index.Result
+	(*FileLock)(nil),         // 51: grange.index.FileLock
+	(*LockFile)(nil),         // 52: grange.index.LockFile
+	(*UnlockFiles)(nil),      // 53: grange.index.UnlockFiles
+	(*SetProperties)(nil),    // 54: grange.index.SetProperties
+	(*Command)(nil),          // 55: grange.index.Command
+	(*ModelCommand)(nil),     // 56: grange.index.ModelCommand
+	(*Fence)(nil),            // 57: grange.index.Fence
+	(*RequireLayout)(nil),    // 58: grange.index.RequireLayout
+	(*Result)(nil),           // 59: grange.index.Result
 }
 var file_index_proto_depIdxs = []int32{
 	8,  // 0: grange.index.Bucket.lock:type_name -> grange.index.LockRule
@@ -5092,77 +5491,85 @@ var file_index_proto_depIdxs = []int32{
 	12, // 5: grange.index.Meta.headers:type_name -> grange.index.Pair
 	12, // 6: grange.index.Meta.user:type_name -> grange.index.Pair
 	12, // 7: grange.index.Meta.tags:type_name -> grange.index.Pair
-	10, // 8: grange.index.PartRef.checksum:type_name -> grange.index.Checksum
-	14, // 9: grange.index.Payload.extents:type_name -> grange.index.Extent
-	15, // 10: grange.index.Payload.parts:type_name -> grange.index.PartRef
-	17, // 11: grange.index.Payload.runs:type_name -> grange.index.Run
-	9,  // 12: grange.index.Upload.lock:type_name -> grange.index.Lock
-	10, // 13: grange.index.Part.checksum:type_name -> grange.index.Checksum
-	0,  // 14: grange.index.Release.kind:type_name -> grange.index.Release.Kind
-	11, // 15: grange.index.Put.record:type_name -> grange.index.Record
-	16, // 16: grange.index.Put.payload:type_name -> grange.index.Payload
-	23, // 17: grange.index.Put.condition:type_name -> grange.index.Condition
-	24, // 18: grange.index.Put.limits:type_name -> grange.index.Limits
-	23, // 19: grange.index.Delete.condition:type_name -> grange.index.Condition
-	26, // 20: grange.index.DeleteMany.deletes:type_name -> grange.index.Delete
-	25, // 21: grange.index.ChangeMany.puts:type_name -> grange.index.Put
-	26, // 22: grange.index.ChangeMany.deletes:type_name -> grange.index.Delete
-	24, // 23: grange.index.ChangeMany.limits:type_name -> grange.index.Limits
-	18, // 24: grange.index.CreateUpload.upload:type_name -> grange.index.Upload
-	19, // 25: grange.index.PutPart.part:type_name -> grange.index.Part
-	16, // 26: grange.index.PutPart.payload:type_name -> grange.index.Payload
-	24, // 27: grange.index.PutPart.limits:type_name -> grange.index.Limits
-	11, // 28: grange.index.CompleteUpload.record:type_name -> grange.index.Record
-	15, // 29: grange.index.CompleteUpload.parts:type_name -> grange.index.PartRef
-	23, // 30: grange.index.CompleteUpload.condition:type_name -> grange.index.Condition
-	24, // 31: grange.index.CompleteUpload.limits:type_name -> grange.index.Limits
-	35, // 32: grange.index.Condemn.blocks:type_name -> grange.index.Address
-	35, // 33: grange.index.Deleted.blocks:type_name -> grange.index.Address
-	8,  // 34: grange.index.SetLockRule.rule:type_name -> grange.index.LockRule
-	12, // 35: grange.index.SetTags.tags:type_name -> grange.index.Pair
-	12, // 36: grange.index.Expiry.tags:type_name -> grange.index.Pair
-	44, // 37: grange.index.Expire.expiries:type_name -> grange.index.Expiry
-	3,  // 38: grange.index.SetNotification.notification:type_name -> grange.index.Notification
-	8,  // 39: grange.index.BeginImport.lock:type_name -> grange.index.LockRule
-	50, // 40: grange.index.Import.versions:type_name -> grange.index.Imported
-	11, // 41: grange.index.Imported.record:type_name -> grange.index.Record
-	16, // 42: grange.index.Imported.payload:type_name -> grange.index.Payload
-	7,  // 43: grange.index.Command.origin:type_name -> grange.index.Origin
-	25, // 44: grange.index.Command.put:type_name -> grange.index.Put
-	26, // 45: grange.index.Command.delete:type_name -> grange.index.Delete
-	27, // 46: grange.index.Command.delete_many:type_name -> grange.index.DeleteMany
-	29, // 47: grange.index.Command.create_upload:type_name -> grange.index.CreateUpload
-	30, // 48: grange.index.Command.put_part:type_name -> grange.index.PutPart
-	31, // 49: grange.index.Command.complete_upload:type_name -> grange.index.CompleteUpload
-	32, // 50: grange.index.Command.abort_upload:type_name -> grange.index.AbortUpload
-	33, // 51: grange.index.Command.seal_bucket:type_name -> grange.index.SealBucket
-	34, // 52: grange.index.Command.release:type_name -> grange.index.ReleaseSome
-	36, // 53: grange.index.Command.condemn:type_name -> grange.index.Condemn
-	37, // 54: grange.index.Command.deleted:type_name -> grange.index.Deleted
-	38, // 55: grange.index.Command.set_versioning:type_name -> grange.index.SetVersioning
-	39, // 56: grange.index.Command.set_lock_rule:type_name -> grange.index.SetLockRule
-	40, // 57: grange.index.Command.set_tags:type_name -> grange.index.SetTags
-	42, // 58: grange.index.Command.set_retention:type_name -> grange.index.SetRetention
-	43, // 59: grange.index.Command.set_hold:type_name -> grange.index.SetHold
-	41, // 60: grange.index.Command.set_acl:type_name -> grange.index.SetACL
-	45, // 61: grange.index.Command.expire:type_name -> grange.index.Expire
-	46, // 62: grange.index.Command.set_notification:type_name -> grange.index.SetNotification
-	47, // 63: grange.index.Command.delivered:type_name -> grange.index.Delivered
-	48, // 64: grange.index.Command.begin_import:type_name -> grange.index.BeginImport
-	49, // 65: grange.index.Command.import:type_name -> grange.index.Import
-	28, // 66: grange.index.Command.change_many:type_name -> grange.index.ChangeMany
-	53, // 67: grange.index.Command.fence:type_name -> grange.index.Fence
-	54, // 68: grange.index.Command.require_layout:type_name -> grange.index.RequireLayout
-	52, // 69: grange.index.Command.model:type_name -> grange.index.ModelCommand
-	11, // 70: grange.index.Result.version:type_name -> grange.index.Record
-	19, // 71: grange.index.Result.part:type_name -> grange.index.Part
-	55, // 72: grange.index.Result.results:type_name -> grange.index.Result
-	35, // 73: grange.index.Result.condemned:type_name -> grange.index.Address
-	74, // [74:74] is the sub-list for method output_type
-	74, // [74:74] is the sub-list for method input_type
-	74, // [74:74] is the sub-list for extension type_name
-	74, // [74:74] is the sub-list for extension extendee
-	0,  // [0:74] is the sub-list for field type_name
+	12, // 8: grange.index.Meta.properties:type_name -> grange.index.Pair
+	10, // 9: grange.index.PartRef.checksum:type_name -> grange.index.Checksum
+	14, // 10: grange.index.Payload.extents:type_name -> grange.index.Extent
+	15, // 11: grange.index.Payload.parts:type_name -> grange.index.PartRef
+	17, // 12: grange.index.Payload.runs:type_name -> grange.index.Run
+	9,  // 13: grange.index.Upload.lock:type_name -> grange.index.Lock
+	10, // 14: grange.index.Part.checksum:type_name -> grange.index.Checksum
+	0,  // 15: grange.index.Release.kind:type_name -> grange.index.Release.Kind
+	11, // 16: grange.index.Put.record:type_name -> grange.index.Record
+	16, // 17: grange.index.Put.payload:type_name -> grange.index.Payload
+	23, // 18: grange.index.Put.condition:type_name -> grange.index.Condition
+	24, // 19: grange.index.Put.limits:type_name -> grange.index.Limits
+	23, // 20: grange.index.Delete.condition:type_name -> grange.index.Condition
+	26, // 21: grange.index.DeleteMany.deletes:type_name -> grange.index.Delete
+	25, // 22: grange.index.ChangeMany.puts:type_name -> grange.index.Put
+	26, // 23: grange.index.ChangeMany.deletes:type_name -> grange.index.Delete
+	24, // 24: grange.index.ChangeMany.limits:type_name -> grange.index.Limits
+	18, // 25: grange.index.CreateUpload.upload:type_name -> grange.index.Upload
+	19, // 26: grange.index.PutPart.part:type_name -> grange.index.Part
+	16, // 27: grange.index.PutPart.payload:type_name -> grange.index.Payload
+	24, // 28: grange.index.PutPart.limits:type_name -> grange.index.Limits
+	11, // 29: grange.index.CompleteUpload.record:type_name -> grange.index.Record
+	15, // 30: grange.index.CompleteUpload.parts:type_name -> grange.index.PartRef
+	23, // 31: grange.index.CompleteUpload.condition:type_name -> grange.index.Condition
+	24, // 32: grange.index.CompleteUpload.limits:type_name -> grange.index.Limits
+	35, // 33: grange.index.Condemn.blocks:type_name -> grange.index.Address
+	35, // 34: grange.index.Deleted.blocks:type_name -> grange.index.Address
+	8,  // 35: grange.index.SetLockRule.rule:type_name -> grange.index.LockRule
+	12, // 36: grange.index.SetTags.tags:type_name -> grange.index.Pair
+	12, // 37: grange.index.Expiry.tags:type_name -> grange.index.Pair
+	44, // 38: grange.index.Expire.expiries:type_name -> grange.index.Expiry
+	3,  // 39: grange.index.SetNotification.notification:type_name -> grange.index.Notification
+	8,  // 40: grange.index.BeginImport.lock:type_name -> grange.index.LockRule
+	50, // 41: grange.index.Import.versions:type_name -> grange.index.Imported
+	11, // 42: grange.index.Imported.record:type_name -> grange.index.Record
+	16, // 43: grange.index.Imported.payload:type_name -> grange.index.Payload
+	51, // 44: grange.index.LockFile.lock:type_name -> grange.index.FileLock
+	12, // 45: grange.index.SetProperties.user:type_name -> grange.index.Pair
+	12, // 46: grange.index.SetProperties.properties:type_name -> grange.index.Pair
+	23, // 47: grange.index.SetProperties.condition:type_name -> grange.index.Condition
+	7,  // 48: grange.index.Command.origin:type_name -> grange.index.Origin
+	25, // 49: grange.index.Command.put:type_name -> grange.index.Put
+	26, // 50: grange.index.Command.delete:type_name -> grange.index.Delete
+	27, // 51: grange.index.Command.delete_many:type_name -> grange.index.DeleteMany
+	29, // 52: grange.index.Command.create_upload:type_name -> grange.index.CreateUpload
+	30, // 53: grange.index.Command.put_part:type_name -> grange.index.PutPart
+	31, // 54: grange.index.Command.complete_upload:type_name -> grange.index.CompleteUpload
+	32, // 55: grange.index.Command.abort_upload:type_name -> grange.index.AbortUpload
+	33, // 56: grange.index.Command.seal_bucket:type_name -> grange.index.SealBucket
+	34, // 57: grange.index.Command.release:type_name -> grange.index.ReleaseSome
+	36, // 58: grange.index.Command.condemn:type_name -> grange.index.Condemn
+	37, // 59: grange.index.Command.deleted:type_name -> grange.index.Deleted
+	38, // 60: grange.index.Command.set_versioning:type_name -> grange.index.SetVersioning
+	39, // 61: grange.index.Command.set_lock_rule:type_name -> grange.index.SetLockRule
+	40, // 62: grange.index.Command.set_tags:type_name -> grange.index.SetTags
+	42, // 63: grange.index.Command.set_retention:type_name -> grange.index.SetRetention
+	43, // 64: grange.index.Command.set_hold:type_name -> grange.index.SetHold
+	41, // 65: grange.index.Command.set_acl:type_name -> grange.index.SetACL
+	45, // 66: grange.index.Command.expire:type_name -> grange.index.Expire
+	46, // 67: grange.index.Command.set_notification:type_name -> grange.index.SetNotification
+	47, // 68: grange.index.Command.delivered:type_name -> grange.index.Delivered
+	48, // 69: grange.index.Command.begin_import:type_name -> grange.index.BeginImport
+	49, // 70: grange.index.Command.import:type_name -> grange.index.Import
+	28, // 71: grange.index.Command.change_many:type_name -> grange.index.ChangeMany
+	52, // 72: grange.index.Command.lock_file:type_name -> grange.index.LockFile
+	53, // 73: grange.index.Command.unlock_files:type_name -> grange.index.UnlockFiles
+	54, // 74: grange.index.Command.set_properties:type_name -> grange.index.SetProperties
+	57, // 75: grange.index.Command.fence:type_name -> grange.index.Fence
+	58, // 76: grange.index.Command.require_layout:type_name -> grange.index.RequireLayout
+	56, // 77: grange.index.Command.model:type_name -> grange.index.ModelCommand
+	11, // 78: grange.index.Result.version:type_name -> grange.index.Record
+	19, // 79: grange.index.Result.part:type_name -> grange.index.Part
+	59, // 80: grange.index.Result.results:type_name -> grange.index.Result
+	35, // 81: grange.index.Result.condemned:type_name -> grange.index.Address
+	82, // [82:82] is the sub-list for method output_type
+	82, // [82:82] is the sub-list for method input_type
+	82, // [82:82] is the sub-list for extension type_name
+	82, // [82:82] is the sub-list for extension extendee
+	0,  // [0:82] is the sub-list for field type_name
 }
 
 func init() { file_index_proto_init() }
@@ -5170,7 +5577,7 @@ func file_index_proto_init() {
 	if File_index_proto != nil {
 		return
 	}
-	file_index_proto_msgTypes[50].OneofWrappers = []any{
+	file_index_proto_msgTypes[54].OneofWrappers = []any{
 		(*Command_Put)(nil),
 		(*Command_Delete)(nil),
 		(*Command_DeleteMany)(nil),
@@ -5194,6 +5601,9 @@ func file_index_proto_init() {
 		(*Command_BeginImport)(nil),
 		(*Command_Import)(nil),
 		(*Command_ChangeMany)(nil),
+		(*Command_LockFile)(nil),
+		(*Command_UnlockFiles)(nil),
+		(*Command_SetProperties)(nil),
 		(*Command_Fence)(nil),
 		(*Command_RequireLayout)(nil),
 		(*Command_Model)(nil),
@@ -5204,7 +5614,7 @@ func file_index_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_index_proto_rawDesc), len(file_index_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   55,
+			NumMessages:   59,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -48,6 +48,7 @@ type Question struct {
 	//	*Question_Notification
 	//	*Question_Export
 	//	*Question_Model
+	//	*Question_FileLocks
 	Kind          isQuestion_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -242,6 +243,15 @@ func (x *Question) GetModel() *ModelQuery {
 	return nil
 }
 
+func (x *Question) GetFileLocks() *BucketQuery {
+	if x != nil {
+		if x, ok := x.Kind.(*Question_FileLocks); ok {
+			return x.FileLocks
+		}
+	}
+	return nil
+}
+
 type isQuestion_Kind interface {
 	isQuestion_Kind()
 }
@@ -298,6 +308,10 @@ type Question_Model struct {
 	Model *ModelQuery `protobuf:"bytes,16,opt,name=model,proto3,oneof"`
 }
 
+type Question_FileLocks struct {
+	FileLocks *BucketQuery `protobuf:"bytes,17,opt,name=file_locks,json=fileLocks,proto3,oneof"` // needs format 4
+}
+
 func (*Question_Version) isQuestion_Kind() {}
 
 func (*Question_Payload) isQuestion_Kind() {}
@@ -323,6 +337,8 @@ func (*Question_Notification) isQuestion_Kind() {}
 func (*Question_Export) isQuestion_Kind() {}
 
 func (*Question_Model) isQuestion_Kind() {}
+
+func (*Question_FileLocks) isQuestion_Kind() {}
 
 type VersionQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -613,6 +629,7 @@ type ListingQuery struct {
 	VersionMarker []byte                 `protobuf:"bytes,5,opt,name=version_marker,json=versionMarker,proto3" json:"version_marker,omitempty"` // 16 bytes; absent: none
 	UploadMarker  []byte                 `protobuf:"bytes,6,opt,name=upload_marker,json=uploadMarker,proto3" json:"upload_marker,omitempty"`    // 16 bytes; absent: none
 	Max           uint32                 `protobuf:"varint,7,opt,name=max,proto3" json:"max,omitempty"`
+	Meta          bool                   `protobuf:"varint,8,opt,name=meta,proto3" json:"meta,omitempty"` // of objects: the records come with it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -694,6 +711,13 @@ func (x *ListingQuery) GetMax() uint32 {
 		return x.Max
 	}
 	return 0
+}
+
+func (x *ListingQuery) GetMeta() bool {
+	if x != nil {
+		return x.Meta
+	}
+	return false
 }
 
 type BucketQuery struct {
@@ -1012,7 +1036,7 @@ func (x *ModelQuery) GetBody() []byte {
 type ListingEntry struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Record        *Record                `protobuf:"bytes,2,opt,name=record,proto3" json:"record,omitempty"` // of a version, without meta
+	Record        *Record                `protobuf:"bytes,2,opt,name=record,proto3" json:"record,omitempty"` // of a version, without meta unless that was asked for
 	Latest        bool                   `protobuf:"varint,3,opt,name=latest,proto3" json:"latest,omitempty"`
 	UploadId      []byte                 `protobuf:"bytes,4,opt,name=upload_id,json=uploadId,proto3" json:"upload_id,omitempty"`
 	Upload        *Upload                `protobuf:"bytes,5,opt,name=upload,proto3" json:"upload,omitempty"` // neither record nor upload: a common prefix
@@ -1236,6 +1260,7 @@ type Answer struct {
 	Notification  *Notification          `protobuf:"bytes,18,opt,name=notification,proto3" json:"notification,omitempty"`
 	Exported      []*Exported            `protobuf:"bytes,19,rep,name=exported,proto3" json:"exported,omitempty"`
 	Body          []byte                 `protobuf:"bytes,20,opt,name=body,proto3" json:"body,omitempty"` // what another data model answers, in its own form
+	FileLocks     []*FileLock            `protobuf:"bytes,21,rep,name=file_locks,json=fileLocks,proto3" json:"file_locks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1410,11 +1435,18 @@ func (x *Answer) GetBody() []byte {
 	return nil
 }
 
+func (x *Answer) GetFileLocks() []*FileLock {
+	if x != nil {
+		return x.FileLocks
+	}
+	return nil
+}
+
 var File_query_proto protoreflect.FileDescriptor
 
 const file_query_proto_rawDesc = "" +
 	"\n" +
-	"\vquery.proto\x12\fgrange.index\x1a\vindex.proto\"\xcc\x06\n" +
+	"\vquery.proto\x12\fgrange.index\x1a\vindex.proto\"\x88\a\n" +
 	"\bQuestion\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\rR\x05group\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x06R\asession\x12\x16\n" +
@@ -1434,7 +1466,9 @@ const file_query_proto_rawDesc = "" +
 	"\x05known\x18\r \x01(\v2\x18.grange.index.KnownQueryH\x00R\x05known\x12E\n" +
 	"\fnotification\x18\x0e \x01(\v2\x1f.grange.index.NotificationQueryH\x00R\fnotification\x123\n" +
 	"\x06export\x18\x0f \x01(\v2\x19.grange.index.ExportQueryH\x00R\x06export\x120\n" +
-	"\x05model\x18\x10 \x01(\v2\x18.grange.index.ModelQueryH\x00R\x05modelB\x06\n" +
+	"\x05model\x18\x10 \x01(\v2\x18.grange.index.ModelQueryH\x00R\x05model\x12:\n" +
+	"\n" +
+	"file_locks\x18\x11 \x01(\v2\x19.grange.index.BucketQueryH\x00R\tfileLocksB\x06\n" +
 	"\x04kind\"q\n" +
 	"\fVersionQuery\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x10\n" +
@@ -1458,7 +1492,7 @@ const file_query_proto_rawDesc = "" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x16\n" +
 	"\x06upload\x18\x03 \x01(\fR\x06upload\x12\x14\n" +
 	"\x05after\x18\x04 \x01(\rR\x05after\x12\x14\n" +
-	"\x05limit\x18\x05 \x01(\rR\x05limit\"\xd0\x01\n" +
+	"\x05limit\x18\x05 \x01(\rR\x05limit\"\xe4\x01\n" +
 	"\fListingQuery\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\fR\x06prefix\x12\x1c\n" +
@@ -1466,7 +1500,8 @@ const file_query_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\fR\x05after\x12%\n" +
 	"\x0eversion_marker\x18\x05 \x01(\fR\rversionMarker\x12#\n" +
 	"\rupload_marker\x18\x06 \x01(\fR\fuploadMarker\x12\x10\n" +
-	"\x03max\x18\a \x01(\rR\x03max\"%\n" +
+	"\x03max\x18\a \x01(\rR\x03max\x12\x12\n" +
+	"\x04meta\x18\b \x01(\bR\x04meta\"%\n" +
 	"\vBucketQuery\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\"\f\n" +
 	"\n" +
@@ -1502,7 +1537,7 @@ const file_query_proto_rawDesc = "" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06record\x18\x03 \x01(\fR\x06record\x12\x18\n" +
 	"\apayload\x18\x04 \x01(\fR\apayload\x12\x18\n" +
-	"\aextents\x18\x05 \x01(\rR\aextents\"\xff\x05\n" +
+	"\aextents\x18\x05 \x01(\rR\aextents\"\xb6\x06\n" +
 	"\x06Answer\x12\x18\n" +
 	"\aoutcome\x18\x01 \x01(\rR\aoutcome\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x06R\asession\x12,\n" +
@@ -1525,7 +1560,9 @@ const file_query_proto_rawDesc = "" +
 	"\x05known\x18\x11 \x03(\bR\x05known\x12>\n" +
 	"\fnotification\x18\x12 \x01(\v2\x1a.grange.index.NotificationR\fnotification\x122\n" +
 	"\bexported\x18\x13 \x03(\v2\x16.grange.index.ExportedR\bexported\x12\x12\n" +
-	"\x04body\x18\x14 \x01(\fR\x04bodyB\x1fZ\x1dgrange/internal/index/indexpbb\x06proto3"
+	"\x04body\x18\x14 \x01(\fR\x04body\x125\n" +
+	"\n" +
+	"file_locks\x18\x15 \x03(\v2\x16.grange.index.FileLockR\tfileLocksB\x1fZ\x1dgrange/internal/index/indexpbb\x06proto3"
 
 var (
 	file_query_proto_rawDescOnce sync.Once
@@ -1564,6 +1601,7 @@ var file_query_proto_goTypes = []any{
 	(*Bucket)(nil),            // 20: grange.index.Bucket
 	(*Payload)(nil),           // 21: grange.index.Payload
 	(*Notification)(nil),      // 22: grange.index.Notification
+	(*FileLock)(nil),          // 23: grange.index.FileLock
 }
 var file_query_proto_depIdxs = []int32{
 	1,  // 0: grange.index.Question.version:type_name -> grange.index.VersionQuery
@@ -1579,24 +1617,26 @@ var file_query_proto_depIdxs = []int32{
 	8,  // 10: grange.index.Question.notification:type_name -> grange.index.NotificationQuery
 	9,  // 11: grange.index.Question.export:type_name -> grange.index.ExportQuery
 	11, // 12: grange.index.Question.model:type_name -> grange.index.ModelQuery
-	16, // 13: grange.index.KnownQuery.blocks:type_name -> grange.index.Address
-	17, // 14: grange.index.ListingEntry.record:type_name -> grange.index.Record
-	18, // 15: grange.index.ListingEntry.upload:type_name -> grange.index.Upload
-	19, // 16: grange.index.PartEntry.part:type_name -> grange.index.Part
-	20, // 17: grange.index.Answer.bucket:type_name -> grange.index.Bucket
-	17, // 18: grange.index.Answer.record:type_name -> grange.index.Record
-	21, // 19: grange.index.Answer.payload:type_name -> grange.index.Payload
-	21, // 20: grange.index.Answer.part_payloads:type_name -> grange.index.Payload
-	12, // 21: grange.index.Answer.entries:type_name -> grange.index.ListingEntry
-	18, // 22: grange.index.Answer.upload:type_name -> grange.index.Upload
-	13, // 23: grange.index.Answer.parts:type_name -> grange.index.PartEntry
-	22, // 24: grange.index.Answer.notification:type_name -> grange.index.Notification
-	14, // 25: grange.index.Answer.exported:type_name -> grange.index.Exported
-	26, // [26:26] is the sub-list for method output_type
-	26, // [26:26] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	6,  // 13: grange.index.Question.file_locks:type_name -> grange.index.BucketQuery
+	16, // 14: grange.index.KnownQuery.blocks:type_name -> grange.index.Address
+	17, // 15: grange.index.ListingEntry.record:type_name -> grange.index.Record
+	18, // 16: grange.index.ListingEntry.upload:type_name -> grange.index.Upload
+	19, // 17: grange.index.PartEntry.part:type_name -> grange.index.Part
+	20, // 18: grange.index.Answer.bucket:type_name -> grange.index.Bucket
+	17, // 19: grange.index.Answer.record:type_name -> grange.index.Record
+	21, // 20: grange.index.Answer.payload:type_name -> grange.index.Payload
+	21, // 21: grange.index.Answer.part_payloads:type_name -> grange.index.Payload
+	12, // 22: grange.index.Answer.entries:type_name -> grange.index.ListingEntry
+	18, // 23: grange.index.Answer.upload:type_name -> grange.index.Upload
+	13, // 24: grange.index.Answer.parts:type_name -> grange.index.PartEntry
+	22, // 25: grange.index.Answer.notification:type_name -> grange.index.Notification
+	14, // 26: grange.index.Answer.exported:type_name -> grange.index.Exported
+	23, // 27: grange.index.Answer.file_locks:type_name -> grange.index.FileLock
+	28, // [28:28] is the sub-list for method output_type
+	28, // [28:28] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_query_proto_init() }
@@ -1619,6 +1659,7 @@ func file_query_proto_init() {
 		(*Question_Notification)(nil),
 		(*Question_Export)(nil),
 		(*Question_Model)(nil),
+		(*Question_FileLocks)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -30,6 +30,7 @@ type change struct {
 
 	notification *indexpb.Notification // of bucket; nil: not read yet
 	wishes       []NotificationRule    // those of notification: a command may make a thousand changes
+	locks        []FileLock            // of bucket, in force; nil: not read yet, or there are none
 }
 
 // Apply carries out a command about objects.
@@ -71,6 +72,12 @@ func Apply(tx *engine.Tx, cmd *indexpb.Command) (*indexpb.Result, error) {
 		return inBucket(tx, k.BeginImport, (*change).beginImport)
 	case *indexpb.Command_Import:
 		return inBucket(tx, k.Import, (*change).importAll)
+	case *indexpb.Command_LockFile:
+		return inBucket(tx, k.LockFile, (*change).lockFile)
+	case *indexpb.Command_UnlockFiles:
+		return inBucket(tx, k.UnlockFiles, (*change).unlockFiles)
+	case *indexpb.Command_SetProperties:
+		return inBucket(tx, k.SetProperties, (*change).setProperties)
 	default:
 		return nil, fmt.Errorf("%w: command of unknown kind", engine.ErrFormat)
 	}
@@ -89,15 +96,18 @@ func inBucket[P interface{ GetBucket() uint64 }](
 // Empty tells whether a bucket holds no version.
 func Empty(s *engine.BucketState) bool { return s.Versions == 0 }
 
-// End drops the uploads and the notification of a bucket that is empty and is being deleted.
+// End drops the uploads, the file locks and the notification of a bucket that is empty and is being deleted.
 func End(tx *engine.Tx) error {
-	for _, table := range []byte{tableUpload, tablePart} {
+	s, tables := tx.State(), []byte{tableUpload, tablePart}
+	if s.FileLocks > 0 {
+		s.FileLocks, tables = 0, append(tables, tableFileLock)
+	}
+	for _, table := range tables {
 		prefix := tx.InBucket(table, tx.Bucket())
 		if err := tx.DeleteRange(prefix, kv.PrefixEnd(prefix)); err != nil {
 			return err
 		}
 	}
-	s := tx.State()
 	if s.Uploads > 0 {
 		if err := tx.Queue(&indexpb.Release{Kind: indexpb.Release_BUCKET, Bucket: uint64(tx.Bucket())}); err != nil {
 			return err

@@ -20,8 +20,10 @@ type chain struct {
 
 func (c *change) chain(key []byte) (*chain, error) {
 	ch := &chain{change: c, key: string(key)}
-	var err error
-	ch.head, err = c.head(c.bucket, ch.key)
+	err := c.readFileLocks()
+	if err == nil {
+		ch.head, err = c.head(c.bucket, ch.key)
+	}
 	return ch, err
 }
 

@@ -108,7 +108,7 @@ func (m *manyChanges) decide(p *indexpb.ChangeMany) error {
 		if err != nil {
 			return err
 		}
-		m.note(check(d.GetCondition(), ch.head))
+		m.note(ch.mayChange(d.GetCondition(), true))
 		g := growth{bytes: -replaced.GetSize()}
 		if ch.head != nil {
 			g.objects = -1

@@ -40,6 +40,7 @@ func encodeMeta(m *Meta) []byte {
 	p := &indexpb.Meta{
 		Headers:           pairs(m.Headers),
 		User:              pairs(m.User),
+		Properties:        pairs(m.Properties),
 		ChecksumAlgorithm: uint32(m.ChecksumAlgorithm),
 		ChecksumType:      uint32(m.ChecksumType),
 		Acl:               m.ACL,
@@ -92,6 +93,7 @@ func decodeMeta(raw []byte, m *Meta) error {
 		return err
 	}
 	m.Headers, m.User = fromPairs(p.GetHeaders()), fromPairs(p.GetUser())
+	m.Properties = fromPairs(p.GetProperties())
 	for _, tag := range p.GetTags() {
 		m.Tags = append(m.Tags, Tag{string(tag.GetName()), string(tag.GetValue())})
 	}

@@ -38,7 +38,7 @@ func (c *change) delete(p *indexpb.Delete) (*indexpb.Result, error) {
 // deleteObject removes the object as the bucket's versioning says. (S3: "Deleting object versions from a
 // versioning-enabled bucket", "… from a versioning-suspended bucket")
 func (ch *chain) deleteObject(p *indexpb.Delete, events removal) (*indexpb.Result, error) {
-	if code := check(p.GetCondition(), ch.head); code != engine.OK {
+	if code := ch.mayChange(p.GetCondition(), true); code != engine.OK {
 		return engine.Refuse(code), nil
 	}
 	replaced, err := ch.replaced()
@@ -80,6 +80,10 @@ func (ch *chain) deleteVersion(p *indexpb.Delete) (*indexpb.Result, error) {
 	}
 	if rec == nil {
 		return engine.Accept(), nil
+	}
+	// Without a delete marker an earlier version may be the present one again.
+	if (ch.isHead(rec) || ch.head == nil && rec.DeleteMarker) && ch.isBlocked(p.GetCondition(), true) {
+		return engine.Refuse(engine.FileLocked), nil
 	}
 	if locked(rec.GetLock(), ch.tx.NotAfter(p.GetNow()), p.GetBypass()) {
 		return engine.Refuse(engine.Locked), nil

@@ -29,6 +29,9 @@ type ListQuery struct {
 	After string
 	// Max is the most entries to return, at most ListMax.
 	Max int
+	// Meta asks for the Meta of each entry. A common prefix that is an object itself is then listed as that object. An
+	// older program answers without.
+	Meta bool
 }
 
 // ListEntry is a version in a listing, or a common prefix. It is what can be told without reading more than one small
@@ -46,6 +49,7 @@ type ListEntry struct {
 	ChecksumType checksum.Type
 	StorageClass string // as in Meta
 	Owner        id.Account
+	Meta         *Meta // nil: it was not asked for, or says nothing
 }
 
 // ListPage is a part of a listing. Entries are in the order of their keys' bytes, common prefixes among them.
@@ -78,7 +82,8 @@ func (v *View) List(q ListQuery) (page ListPage, err error) {
 		if err != nil {
 			return ListPage{}, err
 		}
-		if group, grouped := r.group(key); grouped {
+		group, grouped := r.group(key)
+		if grouped && (!q.Meta || group != key) {
 			page.Entries = append(page.Entries, ListEntry{Key: group, CommonPrefix: true})
 			ok = it.SeekGE(r.behind(tableHead, group))
 			continue
@@ -87,12 +92,19 @@ func (v *View) List(q ListQuery) (page ListPage, err error) {
 			return ListPage{}, err
 		}
 		entry, err := entryOf(key, &rec)
+		if err == nil && q.Meta {
+			err = entry.readMeta(&rec)
+		}
 		if err != nil {
 			return ListPage{}, err
 		}
 		entry.Latest = true
 		page.Entries = append(page.Entries, entry)
-		ok = it.Next()
+		if grouped {
+			ok = it.SeekGE(r.behind(tableHead, group))
+		} else {
+			ok = it.Next()
+		}
 	}
 	return page, it.Error()
 }
@@ -110,6 +122,14 @@ func entryOf(key string, rec *indexpb.Record) (ListEntry, error) {
 		StorageClass: string(rec.GetStorageClass()),
 	}
 	return e, engine.Fill(e.Owner[:], rec.GetOwner())
+}
+
+func (e *ListEntry) readMeta(rec *indexpb.Record) error {
+	if len(rec.GetMeta()) == 0 {
+		return nil
+	}
+	e.Meta = new(Meta)
+	return decodeMeta(rec.GetMeta(), e.Meta)
 }
 
 // rollup is what the listings have in common: the keys of a bucket with a prefix, those with the delimiter behind it as

@@ -82,7 +82,7 @@ func (c *change) planWrite(key []byte, o writeOptions) (*write, engine.Code, err
 	if err != nil {
 		return nil, engine.OK, err
 	}
-	if code := check(o.condition, ch.head); code != engine.OK {
+	if code := ch.mayChange(o.condition, ch.head == nil); code != engine.OK {
 		return nil, code, nil
 	}
 	replaced, err := ch.replaced()

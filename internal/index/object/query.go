@@ -84,6 +84,7 @@ type Answer struct {
 	Parts        *PartsPage
 	Notification *Notification
 	Exported     *ExportPage
+	FileLocks    []FileLock
 }
 
 // Whole tells that all of the version's content is described in the answer.
@@ -122,6 +123,12 @@ func (v *View) Answer(q Query) (a Answer, of *id.Bucket, err error) {
 	case NotificationQuery:
 		n, err := v.Notification(q.Bucket)
 		return Answer{Notification: &n}, &q.Bucket, err
+	case FileLocksQuery:
+		s, err := v.State(q.Bucket)
+		if err == nil {
+			a.FileLocks, err = v.fileLocks(q.Bucket, s.FileLocks)
+		}
+		return a, nil, err
 	case ExportQuery:
 		p, err := v.Export(q)
 		return Answer{Exported: &p}, &q.Bucket, err

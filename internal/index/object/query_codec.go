@@ -50,7 +50,7 @@ func (q PartsQuery) ToPB(m *indexpb.Question) {
 func (q ListQuery) ToPB(m *indexpb.Question) {
 	m.Kind = &indexpb.Question_Objects{Objects: &indexpb.ListingQuery{
 		Bucket: uint64(q.Bucket), Prefix: []byte(q.Prefix), Delimiter: []byte(q.Delimiter), After: []byte(q.After),
-		Max: uint32(max(0, q.Max)),
+		Max: uint32(max(0, q.Max)), Meta: q.Meta,
 	}}
 }
 
@@ -111,7 +111,7 @@ func QueryFromPB(m *indexpb.Question) (Query, error) {
 		p := k.Objects
 		return ListQuery{
 			id.Bucket(p.GetBucket()), string(p.GetPrefix()), string(p.GetDelimiter()), string(p.GetAfter()),
-			int(p.GetMax()),
+			int(p.GetMax()), p.GetMeta(),
 		}, nil
 	case *indexpb.Question_Versions:
 		p := k.Versions
@@ -129,6 +129,8 @@ func QueryFromPB(m *indexpb.Question) (Query, error) {
 		}, err
 	case *indexpb.Question_Notification:
 		return NotificationQuery{id.Bucket(k.Notification.GetBucket())}, nil
+	case *indexpb.Question_FileLocks:
+		return FileLocksQuery{id.Bucket(k.FileLocks.GetBucket())}, nil
 	case *indexpb.Question_Export:
 		p := k.Export
 		return ExportQuery{
@@ -184,6 +186,9 @@ func (a *Answer) ToPB(m *indexpb.Answer) {
 		m.PartPayloads = append(m.PartPayloads, payloadToPB(&a.PartPayloads[i]))
 	}
 	listingToPB(a, m)
+	for i := range a.FileLocks {
+		m.FileLocks = append(m.FileLocks, a.FileLocks[i].toPB())
+	}
 	if a.Upload != nil {
 		m.Upload = uploadToPB(a.Upload)
 	}
@@ -232,6 +237,9 @@ func entriesToPB(entries []ListEntry) []*indexpb.ListingEntry {
 		out[i] = &indexpb.ListingEntry{Key: []byte(e.Key), Latest: e.Latest}
 		if !e.CommonPrefix {
 			out[i].Record = entryToPB(e)
+		}
+		if e.Meta != nil {
+			out[i].Record.Meta = encodeMeta(e.Meta)
 		}
 	}
 	return out
@@ -310,6 +318,10 @@ func AnswerFromPB(q Query, m *indexpb.Answer, found bool) (a Answer, err error) 
 		*a.Notification, err = notificationFromPB(m.GetNotification())
 	case ExportQuery:
 		a.Exported = exportFromPB(m)
+	case FileLocksQuery:
+		for _, p := range m.GetFileLocks() {
+			a.FileLocks = append(a.FileLocks, fileLockFromPB(p))
+		}
 	}
 	if err == nil && found && !has {
 		err = fmt.Errorf("%w: an answer without what was asked for", engine.ErrCorrupt)
@@ -324,6 +336,9 @@ func entriesFromPB(ps []*indexpb.ListingEntry) ([]ListEntry, error) {
 		if p.GetRecord() != nil {
 			var err error
 			if e, err = entryOf(e.Key, p.GetRecord()); err != nil {
+				return nil, err
+			}
+			if err := e.readMeta(p.GetRecord()); err != nil {
 				return nil, err
 			}
 			e.Latest = p.GetLatest()

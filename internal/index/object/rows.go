@@ -22,6 +22,7 @@ const (
 	tablePart         = 't' // bucket, key, upload, number
 	tablePartData     = 'q' // bucket, key, upload, number, seq: the content of a part, also after the upload was completed
 	tableNotification = 'w' // bucket: whom it tells of what
+	tableFileLock     = 'l' // bucket, token
 )
 
 // Tables are those that the objects write.
@@ -35,6 +36,7 @@ func Tables() []engine.Table {
 		{Byte: tablePart, Name: "parts", Value: engine.Message[indexpb.Part]},
 		{Byte: tablePartData, Name: "part payloads", Value: engine.Message[indexpb.Payload]},
 		{Byte: tableNotification, Name: "notifications", Value: engine.Message[indexpb.Notification]},
+		{Byte: tableFileLock, Name: "file locks", Value: engine.Message[indexpb.FileLock]},
 	}
 }
 

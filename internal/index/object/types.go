@@ -39,6 +39,8 @@ type Meta struct {
 	Headers map[string]string
 	// User is the user metadata, by lower-case name without "x-amz-meta-".
 	User map[string]string
+	// Properties are what WebDAV clients keep with a file, by name. S3 does not show them.
+	Properties map[string]string
 	// StorageClass is kept and shown; it changes nothing. Empty is STANDARD.
 	StorageClass string
 	// Owner is the account that owns the object.
@@ -135,6 +137,8 @@ type Part struct {
 type Condition struct {
 	IfMatch     []string
 	IfNoneMatch []string
+	// LockTokens are those of the file locks that the writer holds.
+	LockTokens []string
 }
 
 // Put writes a version.
