@@ -117,7 +117,7 @@ func (a *Archive) add(ctx context.Context, archive *zip.Writer, e Entry) error {
 	if o.ETag != e.etag {
 		return ErrNotFound
 	}
-	w, err := archive.CreateHeader(&zip.FileHeader{Name: a.name(e), Modified: changed(&o.Version).UTC()})
+	w, err := archive.CreateHeader(&zip.FileHeader{Name: a.name(e), Modified: Changed(&o.Version).UTC()})
 	if err != nil || IsFolder(e.Path) {
 		return err
 	}

@@ -20,11 +20,13 @@ import (
 
 	"grange/internal/access"
 	"grange/internal/access/policy"
+	"grange/internal/admission"
 	"grange/internal/catalog"
 	"grange/internal/id"
 	"grange/internal/index/engine"
 	"grange/internal/password"
 	"grange/internal/people"
+	"grange/internal/spool"
 	"grange/internal/store"
 )
 
@@ -55,6 +57,7 @@ type Options struct {
 	Store     *store.Store
 	People    *people.People
 	Passwords *password.Hasher // of links
+	Spool     *spool.Spool     // of drafts, with SpoolBytes of disk
 	Now       func() time.Time
 }
 
@@ -63,12 +66,16 @@ type Files struct {
 	o         Options
 	documents access.Cache
 	visits    visits
-	archives  *semaphore.Weighted // memory of all visitors' archives, so that some is left for members
+	archives  *semaphore.Weighted  // memory of all visitors' archives, so that some is left for members
+	drafts    *admission.Allotment // KiB of the spool
 }
 
 // New puts Files together. It starts nothing.
 func New(o Options) *Files {
-	return &Files{o: o, visits: visits{of: map[string]int{}}, archives: semaphore.NewWeighted(ArchiveMemory)}
+	return &Files{
+		o: o, visits: visits{of: map[string]int{}}, archives: semaphore.NewWeighted(ArchiveMemory),
+		drafts: admission.NewAllotment(SpoolBytes>>10, SpoolBytes>>12),
+	}
 }
 
 // Request is how somebody asks, for policies and events.
@@ -76,6 +83,7 @@ type Request struct {
 	ID      string
 	Address string         // of the client
 	Facts   policy.Context // nil: policies are told none
+	Tokens  []string       // of the locks that it says it holds
 }
 
 // Owner is a person, or a group that she looks after, with its buckets.
@@ -177,8 +185,13 @@ func (f *Files) Open(ctx context.Context, p *people.Person, bucket string, r Req
 		request.End()
 		return nil, err
 	}
-	return &Tree{
+	t := &Tree{
 		Bucket: b, files: f, store: request, who: p.Principal(b.Account), rules: access.NewRules(&f.documents, b),
 		facts: r.Facts,
-	}, nil
+	}
+	if err := t.hold(ctx, r.Tokens); err != nil {
+		t.Close()
+		return nil, err
+	}
+	return t, nil
 }

@@ -174,7 +174,7 @@ func (t *Tree) Revoke(ctx context.Context, chosen func(*Link) bool) error {
 
 // revokeAt ends the links to a file, or to a folder and into it. Else they would show whatever gets that name later.
 func (t *Tree) revokeAt(ctx context.Context, path string) error {
-	return t.Revoke(ctx, func(l *Link) bool { return l.Path == path || IsFolder(path) && strings.HasPrefix(l.Path, path) })
+	return t.Revoke(ctx, func(l *Link) bool { return within(l.Path, path) })
 }
 
 // Link looks up what a visitor knows.

@@ -34,16 +34,25 @@ func (t *Tree) KeepDeleted(ctx context.Context) error {
 
 // Delete deletes a file, or a folder with all that is in it, and ends the links to it. It can be repeated.
 func (t *Tree) Delete(ctx context.Context, path string) error {
+	err := t.beginDelete(ctx, path)
+	if err == nil {
+		err = t.walk(ctx, path, func(some []Entry) error { return t.delete(ctx, access.DeleteObject, some) })
+	}
+	if err != nil {
+		return err
+	}
+	return t.unlockAt(ctx, path)
+}
+
+// beginDelete finds out whether a path may go, and ends the links to it. They go first: the rest may end half-way.
+func (t *Tree) beginDelete(ctx context.Context, path string) error {
 	if path == "" {
 		return ErrPath
 	}
-	if err := t.May(access.DeleteObject, path); err != nil {
+	if err := cmp.Or(t.May(access.DeleteObject, path), t.isUnlocked(ctx, path, true)); err != nil {
 		return err
 	}
-	if err := t.revokeAt(ctx, path); err != nil { // first: the rest may end half-way
-		return err
-	}
-	return t.walk(ctx, path, func(some []Entry) error { return t.delete(ctx, access.DeleteObject, some) })
+	return t.revokeAt(ctx, path)
 }
 
 // delete deletes files, or with DeleteObjectVersion these versions of them, in their order.
@@ -55,6 +64,7 @@ func (t *Tree) delete(ctx context.Context, action access.Action, all []Entry) er
 				return err
 			}
 			deletes[i] = store.DeleteOptions{Key: t.root + e.Path, Owner: t.Bucket.Account}
+			deletes[i].Condition.LockTokens = t.tokens
 			if action == access.DeleteObjectVersion {
 				deletes[i].VersionID = &e.Version
 			}
@@ -121,75 +131,17 @@ func (t *Tree) Restore(ctx context.Context, path string, version id.Version) err
 		return err
 	}
 	defer o.Close()
-	return t.copy(ctx, o, path, object.Condition{})
+	return t.copy(ctx, o, path, t.metaOfCopy(o, path), object.Condition{})
 }
 
 // absent is the condition that no file is replaced.
 var absent = object.Condition{IfNoneMatch: []string{"*"}}
-
-// copy writes a version to a path, within the bucket. It is store.ErrTooLarge beyond store.PutSizeMax.
-func (t *Tree) copy(ctx context.Context, from *store.Object, path string, c object.Condition) error {
-	_, err := t.store.CopyObject(ctx, t.Bucket, store.CopyOptions{
-		Source: from, SourceBucket: t.Bucket, Key: t.root + path, Condition: c, Encryption: t.encryption(),
-		Meta: object.Meta{Headers: from.Meta.Headers, User: from.Meta.User, Tags: from.Meta.Tags, Owner: t.Bucket.Account},
-	})
-	return err
-}
-
-// Move gives a file, or a folder with all that is in it, another path. It replaces nothing: that is ErrExists. Files go
-// one by one, and each is at its new path before it leaves the old one. Earlier versions stay, in the trash.
-func (t *Tree) Move(ctx context.Context, from, to string) error {
-	if from == to {
-		return nil
-	}
-	if IsFolder(from) != IsFolder(to) || IsFolder(from) && strings.HasPrefix(to, from) {
-		return ErrPath
-	}
-	if err := cmp.Or(t.May(access.DeleteObject, from), t.mayWrite(to), t.isFree(ctx, to)); err != nil {
-		return err
-	}
-	if err := t.revokeAt(ctx, from); err != nil { // first: the rest may end half-way
-		return err
-	}
-	return t.walk(ctx, from, func(some []Entry) error {
-		return together(ctx, len(some), func(ctx context.Context, i int) error {
-			return t.moveFile(ctx, some[i].Path, to+some[i].Path[len(from):])
-		})
-	})
-}
 
 // isFree is ErrExists if a file has the path, or a folder with anything in it.
 func (t *Tree) isFree(ctx context.Context, path string) error {
 	page, err := t.store.List(ctx, t.Bucket, store.ListOptions{Prefix: t.root + path, Max: 1})
 	if len(page.Entries) > 0 && (IsFolder(path) || page.Entries[0].Key == t.root+path) {
 		return ErrExists
-	}
-	return err
-}
-
-func (t *Tree) moveFile(ctx context.Context, from, to string) error {
-	if err := cmp.Or(t.mayWrite(to), t.May(access.DeleteObject, from)); err != nil {
-		return err
-	}
-	o, err := t.File(ctx, from, nil)
-	if err != nil {
-		return err
-	}
-	defer o.Close()
-	if err = t.copy(ctx, o, to, absent); errors.Is(err, store.ErrPrecondition) {
-		return ErrExists
-	}
-	if err != nil {
-		return err
-	}
-	_, err = t.store.DeleteObject(ctx, t.Bucket, store.DeleteOptions{
-		Key: o.Key, Owner: t.Bucket.Account, Condition: object.Condition{IfMatch: []string{o.ETag}},
-	})
-	if err == nil && !o.ID.IsNull() { // else it would count twice for the quota
-		err = t.delete(ctx, access.DeleteObjectVersion, []Entry{{Path: from, Version: o.ID}})
-	}
-	if errors.Is(err, store.ErrPrecondition) || errors.Is(err, store.ErrLocked) || errors.Is(err, ErrDenied) {
-		return nil // what somebody wrote meanwhile stays, and so does a version that is protected
 	}
 	return err
 }

@@ -33,14 +33,16 @@ const (
 type Tree struct {
 	Bucket *catalog.Bucket
 
-	files *Files
-	store *store.Store
-	who   *access.Principal
-	rules *access.Rules
-	facts policy.Context
-	link  *Link  // by which the tree was opened, and which narrows what may be done; nil: none
-	root  string // begins the key of every path
-	taken int64  // of Files.archives
+	files  *Files
+	store  *store.Store
+	who    *access.Principal
+	rules  *access.Rules
+	facts  policy.Context
+	link   *Link    // by which the tree was opened, and which narrows what may be done; nil: none
+	root   string   // begins the key of every path
+	taken  int64    // of Files.archives
+	locks  []Lock   // nil: not read yet
+	tokens []string // of those that the request holds
 }
 
 // Close ends the request.

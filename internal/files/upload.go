@@ -46,15 +46,17 @@ func (t *Tree) meta(s Source) object.Meta {
 		User: map[string]string{},
 	}
 	if !s.Modified.IsZero() {
-		m.User[mtimeKey] = strconv.FormatFloat(float64(s.Modified.UnixMilli())/1000, 'f', 3, 64)
+		m.User[mtimeKey] = mtime(s.Modified)
 	}
 	return m
 }
 
-// changed is when a version was changed where it came from, or else when it came.
-func changed(v *object.Version) time.Time {
+func mtime(t time.Time) string { return strconv.FormatFloat(float64(t.UnixMilli())/1000, 'f', 3, 64) }
+
+// Changed is when a version was changed where it came from, or else when it came.
+func Changed(v *object.Version) time.Time {
 	seconds, err := strconv.ParseFloat(v.Meta.User[mtimeKey], 64)
-	if err != nil {
+	if err != nil || math.IsNaN(seconds) || math.Abs(seconds) > 1e10 { // S3 clients write what they like
 		return v.Modified
 	}
 	return time.UnixMilli(int64(math.Round(seconds * 1000)))
@@ -134,7 +136,7 @@ func (t *Tree) Has(ctx context.Context, sources []Source) ([]bool, error) {
 		if o != nil {
 			defer o.Close()
 		}
-		there[i] = err == nil && o.Size == s.Size && changed(&o.Version).Equal(s.Modified)
+		there[i] = err == nil && o.Size == s.Size && Changed(&o.Version).Equal(s.Modified)
 		if errors.Is(err, store.ErrNoObject) {
 			return nil
 		}

@@ -19,6 +19,7 @@ import (
 	"grange/internal/repair"
 	"grange/internal/replica"
 	"grange/internal/site"
+	"grange/internal/spool"
 	"grange/internal/store"
 	"grange/internal/surplus"
 )
@@ -81,7 +82,10 @@ func (n *node) buildStore(context.Context) error {
 	n.people = people.New(people.Options{
 		Store: n.store, Catalog: n.catalog, Passwords: n.passwords, Now: n.clocks.agreed, Gateway: n.c.Gateway,
 	})
-	n.files = files.New(files.Options{Store: n.store, People: n.people, Passwords: n.passwords, Now: n.clocks.agreed})
+	n.files = files.New(files.Options{
+		Store: n.store, People: n.people, Passwords: n.passwords, Now: n.clocks.agreed,
+		Spool: spool.New(n.c.DataDir, n.budget.documents/8, files.SpoolBytes),
+	})
 	n.openMailboxes()
 	n.hosts = &signin.Hosts{People: n.people, Pages: n.consoleURL, Route: n.loginRoute, Logger: n.log}
 	n.notifier = n.store.NewNotifier(n.groups.Groups)

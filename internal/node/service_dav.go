@@ -11,6 +11,7 @@ import (
 
 	"grange/internal/api/dav"
 	"grange/internal/api/dav/caldav"
+	"grange/internal/api/dav/webdav"
 	signin "grange/internal/api/identity"
 	"grange/internal/config"
 	"grange/internal/history"
@@ -46,7 +47,7 @@ func (n *node) openDAV(context.Context) error {
 	if !n.c.HasDAV() {
 		return nil
 	}
-	var mounts []dav.Mount
+	mounts := []dav.Mount{webdav.Mount(n.files, n.c.Region)}
 	calendars := caldav.New(caldav.Options{Calendars: n.calendars, Push: n.push, URL: n.davURL})
 	mounts = append(mounts, calendars.Mounts()...)
 	n.dav = dav.New(dav.Options{

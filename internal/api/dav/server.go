@@ -12,6 +12,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -85,7 +86,7 @@ type Server struct {
 func New(o Options) *Server {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Attempt == nil {
-		o.Attempt = (&identity.Browsers{}).Attempt
+		o.Attempt = (&identity.Browsers{Trusted: func(netip.Addr) bool { return false }}).Attempt
 	}
 	places, memory := max(o.RequestsMax, 256), int(max(o.Memory, memoryMin))
 	return &Server{
