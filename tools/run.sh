@@ -13,6 +13,7 @@ web=${GRANGE_WEB_LISTEN:-127.0.0.1:3902}
 k2v=${GRANGE_K2V_LISTEN:-127.0.0.1:3904}
 pages=${GRANGE_CONSOLE_LISTEN:-127.0.0.1:3905}
 dav=${GRANGE_DAV_LISTEN:-127.0.0.1:3906}
+sftp=${GRANGE_SFTP_LISTEN:-127.0.0.1:3922}
 smtp=${GRANGE_SMTP_LISTEN:-127.0.0.1:3925}
 submission=${GRANGE_SUBMISSION_LISTEN:-127.0.0.1:3987}
 imap=${GRANGE_IMAP_LISTEN:-127.0.0.1:3943}
@@ -33,7 +34,7 @@ if "$program" status --data-dir "$dir/data" >/dev/null 2>&1; then
 fi
 "$program" server --data-dir "$dir/data" --s3-listen "$s3" --admin-listen "$admin" --web-listen "$web" --k2v-listen "$k2v" \
 	--console-listen "$pages" --smtp-listen "$smtp" --submission-listen "$submission" --imap-listen "$imap" \
-	--dav-listen "$dav" &
+	--dav-listen "$dav" --sftp-listen "$sftp" &
 server=$!
 trap 'kill -TERM $server 2>/dev/null || true' INT TERM
 
@@ -41,7 +42,7 @@ trap 'kill -TERM $server 2>/dev/null || true' INT TERM
 until "$program" status --data-dir "$dir/data" >/dev/null 2>&1; do
 	kill -0 $server 2>/dev/null || {
 		wait $server || code=$?
-		echo "make run: the store did not start. Where a port is taken, choose others: GRANGE_S3_LISTEN=127.0.0.1:4900 GRANGE_ADMIN_LISTEN=127.0.0.1:4903 GRANGE_WEB_LISTEN=127.0.0.1:4902 GRANGE_K2V_LISTEN=127.0.0.1:4904 GRANGE_CONSOLE_LISTEN=127.0.0.1:4905 GRANGE_DAV_LISTEN=127.0.0.1:4906 GRANGE_RPC_LISTEN=127.0.0.1:4901 GRANGE_SMTP_LISTEN=127.0.0.1:4925 GRANGE_SUBMISSION_LISTEN=127.0.0.1:4987 GRANGE_IMAP_LISTEN=127.0.0.1:4943 make run" >&2
+		echo "make run: the store did not start. Where a port is taken, choose others: GRANGE_S3_LISTEN=127.0.0.1:4900 GRANGE_ADMIN_LISTEN=127.0.0.1:4903 GRANGE_WEB_LISTEN=127.0.0.1:4902 GRANGE_K2V_LISTEN=127.0.0.1:4904 GRANGE_CONSOLE_LISTEN=127.0.0.1:4905 GRANGE_DAV_LISTEN=127.0.0.1:4906 GRANGE_SFTP_LISTEN=127.0.0.1:4922 GRANGE_RPC_LISTEN=127.0.0.1:4901 GRANGE_SMTP_LISTEN=127.0.0.1:4925 GRANGE_SUBMISSION_LISTEN=127.0.0.1:4987 GRANGE_IMAP_LISTEN=127.0.0.1:4943 make run" >&2
 		exit "${code:-1}"
 	}
 	sleep 0.1
@@ -98,6 +99,7 @@ Grange serves S3 on $url, with its data in $dir/data. Ctrl-C stops it.
 
   Calendars and contacts at http://$dav, and files at http://$dav/files/, as me with your password (docs/files.md)
     curl -u me -T README.md http://$dav/files/$GRANGE_BUCKET/
+    sftp sftp://me@$sftp
 
   K2V, small values for programs: http://$k2v (docs/k2v.md)
 

@@ -22,7 +22,7 @@ var ErrNotHere = errors.New("catalog: this changes the cluster itself, which a g
 // people are.
 var clusterSettings = []string{
 	"expelled/", "applicant/", "invitation/", "cluster/", "backup/schedule", RouteSettings, PeopleSettings,
-	"secret/journal/", "secret/oidc/", AlertSettings,
+	"secret/journal/", "secret/oidc/", "secret/sftp/", AlertSettings,
 }
 
 // served are the commands that every node may send, since clients and their keys need them. All others change the

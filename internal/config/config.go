@@ -141,6 +141,8 @@ type Config struct {
 	// DAVDomain is the name under which people's devices find them at WebTLSListen, or behind your own proxy, such as
 	// "dav.example.org".
 	DAVDomain string `koanf:"dav.domain"`
+	// SFTPListen is the address at which people reach their files and sites by SFTP, such as ":2222", or "off".
+	SFTPListen string `koanf:"sftp.listen"`
 
 	// WebListen is the address of the members' sites, such as ":3902", or "off". It shows, to everybody, what buckets with
 	// a website configuration hold, by the name of the host that is asked for.
@@ -276,6 +278,7 @@ func Default(getenv func(string) string, uid int) Config {
 		ConsoleListen: Off,
 		ConsoleName:   "Grange",
 		DAVListen:     Off,
+		SFTPListen:    Off,
 		K2VListen:     Off,
 		LDAPListen:    Off,
 		LDAPTLSListen: Off,

@@ -9,6 +9,8 @@ func (c *Config) validateDAV() error {
 	switch d := c.DAVDomain; {
 	case c.Gateway && c.DAVListen != Off:
 		return &Error{"dav.listen", c.DAVListen, "a gateway does not serve DAV: turn it on at a node that stores data"}
+	case c.Gateway && c.SFTPListen != Off:
+		return &Error{"sftp.listen", c.SFTPListen, "a gateway does not serve SFTP: turn it on at a node that stores data"}
 	case d == "":
 		return nil
 	case !hostName.MatchString(d):

@@ -47,6 +47,7 @@ var fieldDocs = map[string]string{
 	"ConsoleName":           "ConsoleName is what the pages call the association.",
 	"DAVListen":             "DAVListen is the address of files, calendars and contacts by WebDAV, CalDAV and CardDAV, such as \"127.0.0.1:3906\", or \"off\". It speaks plain HTTP: for this machine, or for a proxy in front of it.",
 	"DAVDomain":             "DAVDomain is the name under which people's devices find them at WebTLSListen, or behind your own proxy, such as \"dav.example.org\".",
+	"SFTPListen":            "SFTPListen is the address at which people reach their files and sites by SFTP, such as \":2222\", or \"off\".",
 	"WebListen":             "WebListen is the address of the members' sites, such as \":3902\", or \"off\". It shows, to everybody, what buckets with a website configuration hold, by the name of the host that is asked for.",
 	"WebTLSListen":          "WebTLSListen is the address for the same sites over HTTPS, such as \":443\", or \"off\". Their certificates come by ACME, or from TLSCertFile where its names fit.",
 	"WebDomain":             "WebDomain is the domain under which each site has a name: with \"example.site\" the site blog is blog.example.site. Browsers find everything under \"localhost\" on their own machine. Let it be a domain that nothing else uses: sites can read its cookies, and ruin its reputation.",

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -35,7 +36,8 @@ const patience = 30 * time.Second
 
 func newFrontend(s service, l net.Listener, log *slog.Logger) *frontend {
 	gate := admission.New(admission.Options{
-		Bytes: s.strangers, Connections: s.connections, Patience: patience, HeaderBytesMax: headerBytesMax,
+		Bytes: s.strangers, Connections: s.connections, Patience: cmp.Or(s.patience, patience),
+		HeaderBytesMax: headerBytesMax,
 	})
 	return &frontend{
 		service: s, listener: gate.Listener(l), gate: gate, waiters: longpoll.New(),

@@ -32,6 +32,8 @@ type service struct {
 	connections int
 	// strangers is the memory for clients that are not yet permitted anything.
 	strangers int64
+	// patience is how long a client has to log in; 0: as long as is usual.
+	patience time.Duration
 	// start makes the server: when the store is there, or before that for operators.
 	start func(*frontend) server
 }
@@ -46,6 +48,7 @@ func (n *node) services() []service {
 		n.webTLSService(),
 		n.consoleService(),
 		n.davService(),
+		n.sftpService(),
 		n.imapService(),
 		n.imapTLSService(),
 		n.manageSieveService(),

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -65,7 +66,8 @@ func (n *node) openConsole(context.Context) error {
 		People: n.people, Hosts: n.hosts, Association: n.c.ConsoleName, URL: n.consoleURL(), Programs: n.programs(),
 		Browsers: browsers, Logger: n.log, RequestsMax: n.budget.requests, Events: n.consoleEvents(), Tracer: n.tracer,
 		Now: n.clocks.agreed, ContentHost: n.contentHost(), Files: n.files, Web: n.membersWeb(), S3: n.membersS3(),
-		Mail: n.webmail,
+		Mail:    n.webmail,
+		Devices: n.membersDevices(),
 	})
 	if err != nil {
 		return err
@@ -96,9 +98,10 @@ func (n *node) programs() map[people.Purpose][]console.Setting {
 	if n.c.HasMail() {
 		all[people.ForMail] = n.mailProgram()
 	}
-	if url := n.davURL(); url != "" {
+	if d := n.membersDevices(); d.DAV != "" || d.SFTPHost != "" {
 		all[people.ForFiles] = []console.Setting{
-			{Field: console.FieldAddress, Value: url + "/"}, {Field: console.FieldUser, Value: "{name}"},
+			{Field: console.FieldAddress, Value: cmp.Or(d.DAV, "sftp://"+net.JoinHostPort(d.SFTPHost, d.SFTPPort)) + "/"},
+			{Field: console.FieldUser, Value: "{name}"},
 		}
 	}
 	if n.c.LDAPListen != config.Off || n.c.LDAPTLSListen != config.Off {

@@ -37,6 +37,8 @@ const (
 	PasskeyDeleted      Action = "passkey deleted"
 	AppPasswordCreated  Action = "app password created"
 	AppPasswordDeleted  Action = "app password deleted"
+	SSHKeyAdded         Action = "ssh key added"
+	SSHKeyDeleted       Action = "ssh key deleted"
 	KeyReopened         Action = "earlier key opened again"
 	SessionsEnded       Action = "logged out everywhere"
 	InvitationCreated   Action = "invitation created"

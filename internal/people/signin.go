@@ -285,7 +285,7 @@ type Purpose string
 const (
 	ForLDAP  Purpose = "ldap"  // programs that ask by LDAP
 	ForMail  Purpose = "mail"  // IMAP and sending
-	ForFiles Purpose = "files" // files, calendars and contacts by WebDAV
+	ForFiles Purpose = "files" // files, calendars and contacts by WebDAV, and SFTP
 )
 
 // Purposes are all of them.
@@ -349,7 +349,11 @@ func (s *People) DeleteAppPassword(ctx context.Context, by Actor, personID, appI
 		if i < 0 {
 			return ErrNotFound
 		}
-		e.note(Entry{Action: AppPasswordDeleted, Person: p.ID, Name: p.Name, Detail: p.AppPasswords[i].Name})
+		entry := Entry{Action: AppPasswordDeleted, Person: p.ID, Name: p.Name, Detail: p.AppPasswords[i].Name}
+		if key := p.AppPasswords[i].Fingerprint(); key != "" {
+			entry.Action, entry.Detail = SSHKeyDeleted, key
+		}
+		e.note(entry)
 		p.AppPasswords = slices.Delete(slices.Clone(p.AppPasswords), i, i+1)
 		p.unseal(byAppPassword + appID)
 		return nil
@@ -415,7 +419,7 @@ func (s *People) PersonOf(ctx context.Context, one *Program) (*Person, error) {
 		return nil, err
 	case now.State != Active:
 		return nil, ErrRefused
-	case one.App == "" && now.Epoch != one.Person.Epoch:
+	case one.App == "" && (now.Epoch != one.Person.Epoch || now.TOTP != nil):
 		return nil, ErrRefused
 	case one.App != "" && !slices.ContainsFunc(now.AppPasswords, func(a AppPassword) bool { return a.ID == one.App }):
 		return nil, ErrRefused

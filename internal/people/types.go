@@ -58,6 +58,7 @@ const (
 	RequestsOff       Code = "RequestsOff"  // strangers need an invitation
 	RequestLimit      Code = "RequestLimit" // too many wait, or came from one address
 	EmailInvalid      Code = "EmailInvalid"
+	SSHKeyInvalid     Code = "SSHKeyInvalid"
 	LastAdministrator Code = "LastAdministrator"
 	TooMany           Code = "TooMany" // devices, app passwords, groups
 	GroupNotEmpty     Code = "GroupNotEmpty"

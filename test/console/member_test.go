@@ -26,7 +26,7 @@ func TestNewcomerFollowsTheLinkOfMakeRun(t *testing.T) {
 	free.Close()
 	run := exec.CommandContext(t.Context(), "../../tools/run.sh", build(t))
 	run.Env = append(os.Environ(), "GRANGE_RUN_DIR="+t.TempDir(), "GRANGE_CONSOLE_LISTEN="+free.Listener.Addr().String())
-	for _, service := range []string{"S3", "RPC", "WEB", "ADMIN", "K2V", "SMTP", "SUBMISSION", "IMAP"} {
+	for _, service := range []string{"S3", "RPC", "WEB", "ADMIN", "K2V", "SMTP", "SUBMISSION", "IMAP", "DAV", "SFTP"} {
 		run.Env = append(run.Env, "GRANGE_"+service+"_LISTEN=127.0.0.2:0")
 	}
 	run.Stderr, run.Cancel = t.Output(), func() error { return run.Process.Signal(syscall.SIGTERM) }

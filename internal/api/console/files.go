@@ -18,10 +18,11 @@ import (
 
 // location is a file or folder that a page is about, as its owner or the visitor of a link has it.
 type location struct {
-	tree *files.Tree
-	Base string // the address of the top folder
-	Top  string // and what it is called
-	Path string
+	tree  *files.Tree
+	Base  string // the address of the top folder
+	Top   string // and what it is called
+	Path  string
+	Locks []heldLock
 	// Of a visitor:
 	Link  *files.Link
 	Maker string
@@ -173,6 +174,9 @@ type listPage struct {
 
 // showPath shows a folder or a file.
 func showPath(c *call, at *location) (err error) {
+	if err := c.findLocks(at); err != nil {
+		return err
+	}
 	if !at.IsFolder() {
 		return showFile(c, at)
 	}

@@ -29,6 +29,7 @@ var thingsRoutes = []*route{
 	form("/files/{bucket}", "folder", hasAccount, owned(makeFolder)),
 	form("/files/{bucket}", "delete", hasAccount, owned(deleteChosen)),
 	form("/files/{bucket}", "restore", hasAccount, owned(restoreVersion)),
+	form("/files/{bucket}", "unlock", hasAccount, owned(breakLock)),
 	form("/files/{bucket}", "send", hasAccount, owned(receiveForm)).transfer(),
 	form("/files/{bucket}", "has", hasAccount, owned(tellStored)),
 	form("/files/{bucket}", "put", hasAccount, owned(receiveFile)).transfer(),
@@ -73,6 +74,11 @@ var thingsRoutes = []*route{
 	form("/keys", "delete", access.PeopleChangePerson, deleteKey),
 	page("/keys/new", access.PeopleChangePerson, showKeys("new-key")).afterLogin(),
 	form("/keys/new", "", access.PeopleChangePerson, createKey).afterLogin(),
+
+	page("/devices", access.PeopleReadPerson, showDevices),
+	form("/devices", "delete", access.PeopleChangePerson, deleteSSHKey),
+	page("/devices/key", access.PeopleChangePerson, showNewSSHKey).afterLogin(),
+	form("/devices/key", "", access.PeopleChangePerson, addSSHKey).afterLogin(),
 }
 
 // explainThings is explain for what files and sites refuse. The status is 0 for other errors.
@@ -97,6 +103,7 @@ func (c *call) explainThings(err error) (status int, text string) {
 		{refused, say("files.too-many"), []error{files.ErrTooMany, catalog.ErrLimit}},
 		{refused, say("files.too-large"), []error{store.ErrTooLarge}},
 		{refused, say("files.locked"), []error{store.ErrLocked}},
+		{refused, say("lock.refused"), []error{store.ErrFileLocked}},
 		{refused, say("files.not-empty"), []error{store.ErrNotEmpty}},
 		{http.StatusInsufficientStorage, say("files.quota"), []error{store.ErrQuota}},
 		{http.StatusInsufficientStorage, say("files.full"), []error{store.ErrNoSpace}},

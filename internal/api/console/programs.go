@@ -1,6 +1,7 @@
 package console
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -33,7 +34,13 @@ func showPrograms(c *call) error {
 // HasPrograms tells whether there is anything to make app passwords for.
 func (v *view) HasPrograms() bool { return len(v.server.purposes()) > 0 }
 
-func showNewProgram(c *call) error { return c.show("new-program", c.server.purposes()) }
+func showNewProgram(c *call) error {
+	purposes := c.server.purposes()
+	if i := slices.Index(purposes, people.Purpose(c.param("purpose"))); i >= 0 {
+		purposes = purposes[i : i+1]
+	}
+	return c.show("new-program", purposes)
+}
 
 // programPage is a new app password, with all that somebody enters in the program.
 type programPage struct {

@@ -39,6 +39,7 @@ type Options struct {
 	Files       *files.Files
 	Web         Web
 	S3          S3
+	Devices     Devices
 	// Mail is nil where there is no webmail.
 	Mail *Mail
 	// Hosts of programs without a login of their own lead people here.
