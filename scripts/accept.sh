@@ -27,6 +27,8 @@ go build -C test/programs -o "$programs/" ./rclone ./litestream
 go build -C test/programs/s5cmd -o "$programs/" github.com/peak/s5cmd/v2
 [ "$programs/registry.test" -nt test/programs/go.sum ] ||
 	go test -C test/programs -c -o "$programs/registry.test" github.com/distribution/distribution/v3/registry/storage/driver/s3-aws
+[ $full = false ] ||
+	go test -C test/programs -c -o "$programs/" github.com/rclone/rclone/backend/sftp github.com/rclone/rclone/backend/webdav
 
 # A run's servers and files live in one directory, so that nothing is left behind however the run ends.
 work=$(mktemp -d "${TMPDIR:-/tmp}/grange-accept.XXXXXX")
