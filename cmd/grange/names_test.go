@@ -13,6 +13,7 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 
 	"grange/internal/api/admin"
+	"grange/internal/mta/mtatest"
 )
 
 // nameServer answers for the names that it knows, on this machine only.
@@ -65,6 +66,21 @@ func nameServer(t *testing.T, known map[string][]string) (address string) {
 		}
 	}()
 	return c.LocalAddr().String()
+}
+
+func TestMissingRecordsForCalendarsAreAdvised(t *testing.T) {
+	dns := mtatest.NewDNS(t, "127.0.0.1:0")
+	dns.Set("_caldavs._tcp.a.test. SRV 0 1 443 dav.a.test.", `_caldavs._tcp.a.test. TXT "path=/dav/"`,
+		"_carddavs._tcp.a.test. SRV 0 1 443 old.a.test.")
+	services := []admin.DNSService{
+		{Name: "_caldavs._tcp.a.test", Host: "dav.a.test", Port: 443, Path: "/dav/"},
+		{Name: "_carddavs._tcp.a.test", Host: "dav.a.test", Port: 443, Path: "/dav/"},
+	}
+	advised := missingServices(t.Context(), resolverAt(dns.Server), services)
+	dns.Set(advised...)
+	if left := missingServices(t.Context(), resolverAt(dns.Server), services); len(advised) != 2 || left != nil {
+		t.Errorf("got %q, and when those were added %q", advised, left)
+	}
 }
 
 func TestNamesAreComparedWithWhereTheNodesAre(t *testing.T) {

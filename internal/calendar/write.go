@@ -29,7 +29,7 @@ func newDraft(h *head, name string, data []byte) (*draft, error) {
 			return nil, err
 		}
 		d.UID = hashed(cmp.Or(vcard.UID(card), name))
-		return d, checkName(name)
+		return d, checkObjectName(name)
 	}
 	o, err := ical.ParseObject(data)
 	if err != nil {
@@ -53,8 +53,11 @@ func newDraft(h *head, name string, data []byte) (*draft, error) {
 	case h.Kind == Inbox: // several messages may be about one event
 		d.UID, d.Attachments = hashed(name), nil
 	}
-	return d, checkName(name)
+	return d, checkObjectName(name)
 }
+
+// checkObjectName allows a line break: clients make names of UIDs, and some UIDs end with "%0A".
+func checkObjectName(name string) error { return checkName(strings.ReplaceAll(name, "\n", " ")) }
 
 func classOf(part *ical.Component) class {
 	switch strings.ToUpper(ical.Value(part, "CLASS")) {

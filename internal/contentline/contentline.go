@@ -200,7 +200,7 @@ func (l Line) AppendRaw(to []byte) []byte {
 	return to
 }
 
-// WithUID gives a component a UID that follows from its content, so that a second import doubles nothing. The time
+// WithUID gives a component a new UID that follows from its content, so that a second import doubles nothing. The time
 // of the export, DTSTAMP, does not count.
 func WithUID(component []byte) (with []byte, uid string) {
 	hash := sha256.New()
@@ -210,12 +210,18 @@ func WithUID(component []byte) (with []byte, uid string) {
 		}
 	}
 	uid = fmt.Sprintf("%x", hash.Sum(nil)[:16])
-	added := false
+	added, depth := false, 0
 	for line := range All(component) {
 		if !added && len(with) > 0 && line.Name != "VERSION" {
 			with, added = append(with, "UID:"+uid+"\r\n"...), true
 		}
-		if line.Name != "UID" || strings.TrimSpace(line.Value) != "" {
+		switch line.Name {
+		case "BEGIN":
+			depth++
+		case "END":
+			depth--
+		}
+		if line.Name != "UID" || depth > 1 {
 			with = line.AppendRaw(with)
 		}
 	}

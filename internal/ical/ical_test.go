@@ -62,6 +62,7 @@ var examples = map[string]struct{ lines, want string }{
 	"excluded times and days":        {event(threeDays + "EXDATE:20260328T090000Z,20260330"), "0329T0800+1"},
 	"an excluding rule":              {event(threeDays + "EXRULE:FREQ=WEEKLY;BYDAY=SA,SU"), "0330T0800+1"},
 	"the end does not belong to it":  {event("DTSTART:20251231T230000Z DTEND:20260101T000000Z"), ""},
+	"a rule without a start":         {event("RRULE:FREQ=DAILY;UNTIL=20260302T010000Z"), ""},
 	"a task that is due":             {"BEGIN:VTODO UID:u DUE:20270101T000000Z END:VTODO", "0101T0000+0"},
 	"UNTIL belongs to it": {
 		event("DTSTART;TZID=Asia/Tokyo:20260301T100000 RRULE:FREQ=DAILY;UNTIL=20260302T010000Z"), "0301T0100+0 0302T0100+0",
@@ -210,6 +211,28 @@ func TestABrokenEntrySpoilsOnlyItsOwnPiece(t *testing.T) {
 	}
 	if joined := Join("", [][]byte{pieces[0], file(ownZone)}); !bytes.Equal(joined, pieces[0]) {
 		t.Errorf("got %s", joined)
+	}
+}
+
+func TestAFeedWithOneUIDForAllLosesNoEvent(t *testing.T) {
+	pieces := must(Split(file(event("SUMMARY:Paper") + event("SUMMARY:Glass") + event("SUMMARY:Paper"))))
+	if len(pieces) != 2 || must(ParseObject(pieces[0])).UID != "u" || bytes.Contains(pieces[1], []byte("UID:u")) {
+		t.Errorf("got %s", pieces)
+	}
+}
+
+func TestALongZoneIsNotCopiedTenThousandTimes(t *testing.T) {
+	zone := strings.Replace(ownZone, "Own", "Europe/Paris X:"+strings.Repeat("x", 10_000), 1)
+	var lines strings.Builder
+	for i := range 10_000 {
+		fmt.Fprintf(&lines, "BEGIN:VEVENT UID:%d %s END:VEVENT ", i, threeDays)
+	}
+	data := file(zone + lines.String())
+	if piece := must(Split(data))[9999]; len(piece) > 1000 || !bytes.Contains(piece, []byte("TZID:Europe/Paris")) {
+		t.Errorf("got %s", piece)
+	}
+	if _, err := Split(bytes.ReplaceAll(data, []byte("Paris"), []byte("Own"))); err == nil {
+		t.Error("an unknown zone was copied without a bound")
 	}
 }
 

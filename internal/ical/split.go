@@ -1,6 +1,7 @@
 package ical
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -23,6 +24,7 @@ type block struct {
 	kind, id string // id is its UID or its TZID
 	text     []byte
 	zones    []string
+	override bool
 }
 
 // blocks cuts a file into its entries and zones. An entry that lacks its END ends where the next one begins.
@@ -56,6 +58,8 @@ func blocks(data []byte) (all []*block, isCalendar bool) {
 			if depth--; depth == 0 {
 				b = nil
 			}
+		case "RECURRENCE-ID":
+			b.override = b.override || depth == 1
 		case "UID", "TZID":
 			if depth == 1 && b.id == "" && (line.Name == "TZID") == (b.kind == "VTIMEZONE") {
 				b.id = contentline.Unescape(line.Value)
@@ -66,29 +70,42 @@ func blocks(data []byte) (all []*block, isCalendar bool) {
 }
 
 // Split cuts a file into one VCALENDAR for each UID, with the zones that it uses. The lines of the entries stay as
-// they are; an entry without a UID gets one that follows from its content. The pieces are not checked: a broken entry
-// fails in ParseObject, and the others do not.
+// they are; an entry without a UID, or with that of another, gets one that follows from its content. The pieces are
+// not checked: a broken entry fails in ParseObject, and the others do not.
 func Split(data []byte) ([][]byte, error) {
 	all, isCalendar := blocks(data)
 	if !isCalendar {
 		return nil, fmt.Errorf("%w: BEGIN:VCALENDAR is missing", ErrSyntax)
 	}
 	zones, entries := map[string][]byte{}, map[string][]*block{}
+	masters := map[string][]byte{}
 	var uids []string
 	for _, b := range all {
 		if b.kind == "VTIMEZONE" {
 			zones[b.id] = b.text
 			continue
 		}
-		if strings.TrimSpace(b.id) == "" {
+		if bytes.Equal(masters[b.id], b.text) {
+			continue
+		}
+		if strings.TrimSpace(b.id) == "" || !b.override && masters[b.id] != nil {
 			if b.text, b.id = contentline.WithUID(b.text); entries[b.id] != nil {
 				continue
 			}
+		}
+		if !b.override {
+			masters[b.id] = b.text
 		}
 		if entries[b.id] == nil {
 			uids = append(uids, b.id)
 		}
 		entries[b.id] = append(entries[b.id], b)
+	}
+	for id, text := range zones {
+		// Thunderbird writes the whole history of a zone. For many entries the recent rules do: the name tells the rest.
+		if zone := ianaZone(id); zone != nil && len(text)*len(uids) > copiedBytesMax/4 {
+			zones[id] = Encode(DescribeZone(id, zone, 1996))
+		}
 	}
 	pieces, copied := make([][]byte, 0, len(uids)), 0
 	for _, uid := range uids {

@@ -61,7 +61,7 @@ func parseMoment(value string, zone, floating *time.Location) (moment, error) {
 
 func (o *Object) moment(p *Prop, floating *time.Location) (moment, error) {
 	if p == nil {
-		return moment{}, ErrSyntax
+		return parseMoment("", nil, floating)
 	}
 	return parseMoment(p.Value, o.zone(p), floating)
 }

@@ -24,6 +24,23 @@ func (p *postbox) calendarScript(name, url string, args ...string) {
 	p.t.Log(p.run(calendarTools+"bin/python", append([]string{"-B", "py/" + name, url, adaPassword}, args...)...))
 }
 
+func TestTheAssociationsNamesLeadToTheCalendars(t *testing.T) {
+	t.Parallel()
+	withoutNetwork(t, func() {
+		door := freeAddress(t)
+		p := startPostbox(t, "--dav-listen", freeAddress(t), "--dav-domain", "dav.example.org", "--web-listen", door)
+		leads := func(host, path string) string {
+			return p.run("curl", "-so/dev/null", "-w%{redirect_url}", "-HHost: "+host, "http://"+door+path)
+		}
+		for _, path := range []string{"/.well-known/carddav", "/SOGo/dav/public/ada/Calendar/personal.ics"} {
+			mustContain(t, leads("example.org", path), "https://dav.example.org"+path)
+			mustNotContain(t, leads("a-members-site.test", path), "dav.example.org")
+		}
+		said, _, _ := p.tryGrange("dns", "check", "--server", "127.0.0.1:53")
+		mustContain(t, said, "_caldavs._tcp.example.org.", "0 1 443 dav.example.org.", `"path=/dav/"`)
+	})
+}
+
 func TestCaldavServerTesterFindsOnlyTheKnownDeviations(t *testing.T) {
 	t.Parallel()
 	withCalendars(t, func(p *postbox, url string) {
@@ -46,7 +63,7 @@ func TestVdirsyncersOwnStorageTestsPass(t *testing.T) {
 		must(t, err)
 		writeFile(t, dir+"/tests/storage/servers/grange.py", server)
 		t.Log(p.run("env", "DAV_SERVER=grange", "DAV_URL="+url, "DAV_PASSWORD="+adaPassword, calendarTools+"bin/python",
-			"-m", "pytest", "-q", "-rs", "--tb=short", "--disable-warnings", "--rootdir", dir, dir+"/tests/storage/dav"))
+			"-m", "pytest", "-q", "--show-capture=no", "--tb=short", "--rootdir", dir, dir+"/tests/storage/dav"))
 	})
 }
 

@@ -16,7 +16,7 @@ count = collections.Counter()
 
 
 def numbered(data, number):
-    return re.sub(rb"(?im)^(UID(;[^:\n]*)?:)(?=\S)", rb"\g<1>%d-" % number, data)
+    return re.sub(rb"(?im)^(UID(;[^:\n]*)?:)(?=\s*?[ \t]\S|\S)", rb"\g<1>%d-" % number, data)
 
 
 def entries(data):
@@ -37,6 +37,8 @@ for file in sorted(pathlib.Path(sys.argv[3]).rglob("*.ics")):
 exported = set(entries(must("GET", CALENDAR)))
 for file, written, told in imported:
     for entry in written:
+        if entry not in exported:  # one that has the UID of another in its file gets a new one
+            entry = re.sub(rb"(?m)^UID\b.*\n([ \t].*\n)*", b"", entry)
         assert entry in exported or told, (file, entry)
         count["entries" if entry in exported else "refused"] += 1
 

@@ -15,6 +15,7 @@ PREFERENCES = {
     "mail.biff.show_alert": False,
     "network.manage-offline-status": False,
     "offline.autoDetect": False,
+    "signon.rememberSignons": True,
 }
 UNTIL = "const until = async holds => { while (!await holds()) await new Promise(go => setTimeout(go, 100)); };"
 

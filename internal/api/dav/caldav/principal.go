@@ -38,7 +38,7 @@ func (c *call) principalNamed(ctx context.Context, name string) (*calendar.Princ
 }
 
 // principalProperty has those of RFC 3744 §4 and RFC 6638 §2.4.
-func (c *call) principalProperty(p *calendar.Principal, name string) *dav.Element {
+func principalProperty(p *calendar.Principal, name string) *dav.Element {
 	set := list()
 	switch name {
 	case "D:displayname":
@@ -62,19 +62,16 @@ func (c *call) principalProperty(p *calendar.Principal, name string) *dav.Elemen
 	case "D:group-membership": // what her groups have is in her own home: clients need not look further
 		return set
 	}
-	if p.Name != c.Person.Name {
-		return nil
-	}
-	return c.homeProperty(name)
+	return homeProperty(p.Name, name)
 }
 
-// homeProperty tells where the things of who asks are.
-func (c *call) homeProperty(name string) *dav.Element {
-	switch home := homePath(calendar.Calendar, c.Person.Name); name {
+// homeProperty tells where the things of somebody are. Nobody else gets in there.
+func homeProperty(person, name string) *dav.Element {
+	switch home := homePath(calendar.Calendar, person); name {
 	case "C:calendar-home-set":
 		return list(dav.Href(home))
 	case "CR:addressbook-home-set":
-		return list(dav.Href(homePath(calendar.AddressBook, c.Person.Name)))
+		return list(dav.Href(homePath(calendar.AddressBook, person)))
 	case "C:schedule-inbox-URL":
 		return list(dav.Href(home + calendar.InboxName + "/"))
 	case "C:schedule-outbox-URL":
@@ -148,7 +145,7 @@ func (c *call) searchPrincipals(ctx context.Context, root *dav.Element, add func
 	return c.eachMember(ctx, &resource{level: atPrincipals, dir: principalsPath}, func(r *resource) error {
 		var results []bool
 		for i, property := range properties {
-			value := cmp.Or(c.principalProperty(r.principal, property), list())
+			value := cmp.Or(principalProperty(r.principal, property), list())
 			results = append(results, slices.ContainsFunc(append(value.Children, value), func(e *dav.Element) bool {
 				return strings.Contains(foldUnicode(e.Text), words[i])
 			}))

@@ -111,6 +111,13 @@ func (c *call) response(ctx context.Context, r *resource, find *dav.Find) (*dav.
 
 // property is nil if the resource does not have it.
 func (c *call) property(ctx context.Context, r *resource, asked *dav.Element) (*dav.Element, error) {
+	if r.level == atHome && isDefaultAlarm(asked) {
+		inbox, err := c.inbox(ctx)
+		if err != nil {
+			return nil, err
+		}
+		r = inbox
+	}
 	value, err := c.live(ctx, r, short(asked))
 	if value != nil {
 		value.Name = asked.Name
@@ -141,9 +148,9 @@ func (c *call) live(ctx context.Context, r *resource, name string) (*dav.Element
 	case atCollection:
 		return c.collectionProperty(ctx, r, name)
 	case atPrincipal:
-		return c.principalProperty(r.principal, name), nil
+		return principalProperty(r.principal, name), nil
 	default:
-		return c.homeProperty(name), nil
+		return homeProperty(c.Person.Name, name), nil
 	}
 }
 

@@ -22,6 +22,9 @@ func valueOf(change *dav.Change) string {
 	return change.Prop.Text
 }
 
+// isDefaultAlarm tells a property that Apple's devices set on calendars and on the home. The inbox keeps the home's.
+func isDefaultAlarm(e *dav.Element) bool { return strings.HasPrefix(short(e), "C:default-alarm-") }
+
 // apply makes one change, or tells why it cannot be made.
 func apply(p *calendar.Properties, change *dav.Change) *dav.Error {
 	switch name, value := short(change.Prop), valueOf(change); name {
@@ -40,7 +43,7 @@ func apply(p *calendar.Properties, change *dav.Change) *dav.Error {
 		p.TimeZone = value
 	default:
 		prefix, _, _ := strings.Cut(name, ":")
-		apples := strings.HasPrefix(name, "C:default-alarm-") || name == "C:calendar-free-busy-set"
+		apples := isDefaultAlarm(change.Prop) || name == "C:calendar-free-busy-set"
 		if slices.Contains([]string{"D", "C", "CR", "P"}, prefix) && !apples || name == "CS:getctag" {
 			return dav.ErrProtected
 		}
@@ -56,6 +59,11 @@ func (c *call) proppatch(ctx context.Context, r *resource) error {
 	patch, err := c.ReadPatch()
 	if err := cmp.Or(err, r.load(ctx)); err != nil {
 		return err
+	}
+	if r.level == atHome && !slices.ContainsFunc(patch, func(c *dav.Change) bool { return !isDefaultAlarm(c.Prop) }) {
+		if r, err = c.inbox(ctx); err != nil {
+			return err
+		}
 	}
 	var plain dav.Patch
 	settings := map[string]func() error{}

@@ -81,6 +81,9 @@ func (c *call) report(ctx context.Context, r *resource) error {
 	case "principal-search-property-set":
 		return c.SendXML(http.StatusOK, searchableProperties())
 	case "principal-property-search", "principal-match":
+		if len(find.Props) == 0 { // python-caldav names these beside prop instead of in it
+			find.Props = []*dav.Element{dav.D("displayname"), cal("calendar-home-set")}
+		}
 		err = c.searchPrincipals(ctx, root, add)
 	case "expand-property":
 		if countElements(root) > filtersMax {

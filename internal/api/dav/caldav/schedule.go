@@ -20,6 +20,14 @@ const (
 // inboxSettings are the properties of the inbox that are about the person (RFC 6638 §9.2, RFC 7953 §7.2.4).
 var inboxSettings = []string{defaultCalendar, "C:calendar-availability", "CS:calendar-availability"}
 
+func (c *call) inbox(ctx context.Context) (*resource, error) {
+	one, err := c.home.Open(ctx, calendar.Inbox, calendar.InboxName)
+	if err != nil {
+		return nil, err
+	}
+	return collectionAt("", one), nil
+}
+
 func (c *call) inboxProperty(ctx context.Context, name string) (*dav.Element, error) {
 	if !slices.Contains(inboxSettings, name) {
 		return nil, nil
