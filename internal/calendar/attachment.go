@@ -132,6 +132,21 @@ func (t *step) storeAttachment(a *Attachment, url string) (*ical.Prop, error) {
 	return line, nil
 }
 
+// hold notes that an object has its attachments.
+func (t *step) hold(ctx context.Context, h *head, e *entry) error {
+	for _, id := range e.Attachments {
+		f, body, err := read[file](ctx, t.account, fileKeys+id)
+		if err != nil {
+			return err
+		}
+		if f != nil { // else it is that of another account
+			t.set(fileKeys+id, frame(&file{Size: f.Size}, body))
+			t.set(holderKey(id, h, e.name), frame(&struct{}{}, nil))
+		}
+	}
+	return nil
+}
+
 // isHeld tells whether an event in one of the chosen collections has an attachment.
 func (a *account) isHeld(ctx context.Context, file string, chosen func(*head) bool) (held bool, err error) {
 	err = each(ctx, a, holderKeys+file+"/", "", func(place string, _ *struct{}, _ []byte) error {

@@ -65,8 +65,11 @@ type root struct {
 	Default string            `json:"default,omitempty"`
 	Counts  map[string]counts `json:"counts"`
 	// Clock is the last stamp: Unix microseconds, or more where a clock went back.
-	Clock    int64     `json:"clock,omitempty"`
-	Waiting  int       `json:"waiting,omitempty"`
+	Clock   int64 `json:"clock,omitempty"`
+	Waiting int   `json:"waiting,omitempty"`
+	// Locked counts those of the waiting messages that she could not open when she had so many Keys.
+	Locked   int       `json:"locked,omitempty"`
+	Keys     int       `json:"keys,omitempty"`
 	Outgoing int       `json:"outgoing,omitempty"`
 	Tidied   time.Time `json:"tidied,omitzero"`
 }

@@ -39,7 +39,7 @@ func (s *Service) Home(ctx context.Context, p *people.Person, keys [][]byte) (*H
 	if err == nil && (a.byName(Inbox, InboxName) == nil || !a.opens(a.byName(Inbox, InboxName))) {
 		err = h.change(ctx, a.owner, (*step).furnish)
 	}
-	if err == nil && a.Waiting > 0 {
+	if err == nil && (a.Waiting > a.Locked || a.Waiting > 0 && a.Keys != len(keys)) {
 		err = h.takeWaiting(ctx)
 	}
 	if err != nil {

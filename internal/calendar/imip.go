@@ -9,7 +9,6 @@ import (
 	"net/mail"
 	"slices"
 	"strings"
-	"time"
 
 	"grange/internal/ical"
 	mime "grange/internal/message"
@@ -99,10 +98,8 @@ func describe(l phrase.Language, event *ical.Object, part *ical.Component) strin
 	var lines []string
 	if start := timeOf(event, part, "DTSTART"); !start.IsZero() {
 		p := part.Props.Get("DTSTART")
-		when := l.Day(time.Date(start.Year(), start.Month(), start.Day(), 0, 0, 0, 0, time.UTC))
-		if strings.Contains(p.Value, "T") {
-			when += start.Format(", 15:04 ") + p.Params.Get("TZID")
-		}
+		end := timeOf(event, part, "DTEND").In(start.Location())
+		when := Words{l}.When(start, end, !strings.Contains(p.Value, "T")) + " " + p.Params.Get("TZID")
 		if strings.HasSuffix(p.Value, "Z") {
 			when += "UTC"
 		}

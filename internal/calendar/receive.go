@@ -148,11 +148,12 @@ func (t *step) receive(ctx context.Context, m message) (err error) {
 	return err
 }
 
-// takeWaiting applies what has come for her, in its order.
+// takeWaiting applies what has come for her, in its order. What is sealed to a key that she has lost stays for Keep.
 func (h *Home) takeWaiting(ctx context.Context) (err error) {
 	for more, rounds := true, 0; more && err == nil && rounds < waitingMax; rounds++ {
 		err = h.change(ctx, personOwner(h.Person), func(t *step) error {
-			more = false
+			more, t.Locked, t.Keys = false, 0, len(t.keys)
+			t.saveRoot()
 			if err := t.trimInbox(ctx); err != nil {
 				return err
 			}
@@ -160,12 +161,16 @@ func (h *Home) takeWaiting(ctx context.Context) (err error) {
 				if more = t.isFull(); more {
 					return errEnough
 				}
+				err := t.try(func() error { return t.take(ctx, w, body) })
+				if errors.Is(err, ErrLocked) {
+					if err = nil; stamp > numbered(t.now.Add(-Keep).UnixMicro()) {
+						t.Locked++
+						return nil
+					}
+				}
 				t.set(waitingKeys+stamp, nil)
 				t.Waiting--
-				if err := t.try(func() error { return t.take(ctx, w, body) }); !errors.Is(err, ErrLocked) {
-					return unlessFinal(err)
-				}
-				return nil
+				return unlessFinal(err)
 			})
 			t.grows = false // it had its room while it waited
 			return err

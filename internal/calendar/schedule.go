@@ -51,7 +51,8 @@ func (t *step) schedule(ctx context.Context, h *head, old *entry, d *draft, cond
 	// Programs move an event by writing a copy and deleting the first; and who may write in one calendar has no say over
 	// a meeting in another.
 	twin, _, err := t.findUID(ctx, hashed(cmp.Or(is, was).UID), func(other *head) bool { return other != h })
-	if err != nil || twin != nil && h.Room == "" && (d == nil || old == nil && t.by != t.owner.ID && !t.owner.IsGroup()) {
+	intrudes := t.by != t.owner.ID && !t.owner.IsGroup() && (old == nil || old.Organizer == "")
+	if err != nil || twin != nil && h.Room == "" && (d == nil || intrudes) {
 		return err
 	}
 	who := t.parties(ctx)

@@ -274,13 +274,17 @@ type Share struct {
 	Right Right
 }
 
-// Shares tells an owner who else may use the collection, by name, and whether it is public.
+// Shares tells an owner who else may use the collection, by name, and whether it is public. Anybody else is told
+// only her own share.
 func (c *Collection) Shares() (all []Share, public bool, err error) {
 	shared, err := c.home.s.sharingOf(c.Owner.ID, c.ID)
-	if err != nil || c.Right != Own {
-		return nil, shared.Public, err
+	if err != nil {
+		return nil, false, err
 	}
 	for to, g := range shared.Grants {
+		if c.Right != Own && to != c.home.Person.ID {
+			continue
+		}
 		if o, err := c.home.s.owner(to); err == nil {
 			all = append(all, Share{o, g.Right})
 		} else if unlessMissing(err) != nil {

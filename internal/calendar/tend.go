@@ -167,8 +167,6 @@ func (a *account) tidyAttachments(ctx context.Context, old time.Time) error {
 		switch held, err := t.isHeld(ctx, id, func(*head) bool { return true }); {
 		case err != nil:
 			return err
-		case held && !f.Unused.IsZero():
-			t.set(fileKeys+id, frame(&file{Size: f.Size}, body))
 		case !held && f.Unused.IsZero():
 			t.set(fileKeys+id, frame(&file{f.Size, t.now}, body))
 		case !held && f.Unused.Before(old):

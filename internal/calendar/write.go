@@ -116,11 +116,8 @@ func (t *step) write(ctx context.Context, h *head, old *entry, d *draft) error {
 	t.grows = true
 	t.set(h.key(objects, d.name), frame(&d.entry, k.seal(d.data, d.name)))
 	t.set(h.key(uids, d.UID), frame(&struct{}{}, []byte(d.name)))
-	for _, file := range d.Attachments {
-		t.set(holderKey(file, h, d.name), frame(&struct{}{}, nil))
-	}
 	t.log(h, k, old, &d.entry)
-	return nil
+	return t.hold(ctx, h, &d.entry)
 }
 
 // erase is the one way out of a collection.

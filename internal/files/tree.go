@@ -7,15 +7,13 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
-
-	"golang.org/x/text/unicode/norm"
 
 	"grange/internal/access"
 	"grange/internal/access/policy"
 	"grange/internal/catalog"
 	"grange/internal/id"
 	"grange/internal/index/object"
+	"grange/internal/phrase"
 	"grange/internal/store"
 )
 
@@ -162,7 +160,7 @@ func (t *Tree) List(ctx context.Context, folder, after string) (Page, error) {
 	page.Entries = slices.DeleteFunc(page.Entries, func(e Entry) bool { return e.Path == folder })
 	slices.SortStableFunc(page.Entries, func(a, b Entry) int {
 		return cmp.Or(
-			cmp.Compare(strings.Count(b.Path, "/"), strings.Count(a.Path, "/")), cmp.Compare(fold(a.Path), fold(b.Path)),
+			cmp.Compare(strings.Count(b.Path, "/"), strings.Count(a.Path, "/")), cmp.Compare(phrase.Fold(a.Path), phrase.Fold(b.Path)),
 		)
 	})
 	return page, err
@@ -216,14 +214,14 @@ func (t *Tree) walk(ctx context.Context, path string, visit func([]Entry) error)
 // Search finds what is below a folder and has all the words in its path, whatever their case and accents. A page may be
 // empty though more follow.
 func (t *Tree) Search(ctx context.Context, folder, text, after string) (Page, error) {
-	words, found := strings.Fields(fold(text)), Page{Next: after}
+	words, found := strings.Fields(phrase.Fold(text)), Page{Next: after}
 	for range scanMax / listMax {
 		page, err := t.list(ctx, store.ListOptions{Prefix: folder, After: found.Next, Max: listMax})
 		if err != nil {
 			return Page{}, err
 		}
 		for _, e := range page.Entries {
-			path := fold(e.Path[len(folder):])
+			path := phrase.Fold(e.Path[len(folder):])
 			if slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(path, w) }) {
 				continue
 			}
@@ -237,16 +235,6 @@ func (t *Tree) Search(ctx context.Context, folder, text, after string) (Page, er
 		}
 	}
 	return found, nil
-}
-
-// fold is a text without capitals and accents.
-func fold(text string) string {
-	return strings.Map(func(r rune) rune {
-		if r > unicode.MaxASCII && unicode.Is(unicode.Mn, r) {
-			return -1
-		}
-		return unicode.ToLower(r)
-	}, norm.NFD.String(text))
 }
 
 // File opens a file, or one version of it (nil: the present one). The caller closes it.

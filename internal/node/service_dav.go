@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"grange/internal/api/console"
 	"grange/internal/api/dav"
 	"grange/internal/api/dav/caldav"
 	"grange/internal/api/dav/webdav"
@@ -48,7 +49,9 @@ func (n *node) openDAV(context.Context) error {
 		return nil
 	}
 	mounts := []dav.Mount{webdav.Mount(n.files, n.c.Region)}
-	calendars := caldav.New(caldav.Options{Calendars: n.calendars, Push: n.push, URL: n.davURL})
+	calendars := caldav.New(caldav.Options{
+		Calendars: n.calendars, Push: n.push, URL: n.davURL, Language: console.Language,
+	})
 	mounts = append(mounts, calendars.Mounts()...)
 	n.dav = dav.New(dav.Options{
 		People: n.people, NameOf: n.mta.NameOf, Attempt: (&signin.Browsers{Trusted: n.trusted}).Attempt, Mounts: mounts,

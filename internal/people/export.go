@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,13 +30,13 @@ type export struct {
 }
 
 // Export writes everything about a person as a ZIP archive: person.json, and all that her buckets hold, as files. Only
-// her own login opens her mail: the archive says that it is missing.
+// her own login opens her mail, calendars and contacts: the archive says that they are missing.
 func (s *People) Export(ctx context.Context, personID string, w io.Writer) error {
 	return s.ExportWith(ctx, personID, w, nil)
 }
 
-// ExportWith is Export with a function that adds her mail, unless that is nil.
-func (s *People) ExportWith(ctx context.Context, personID string, w io.Writer, mail func(*zip.Writer) error) error {
+// ExportWith is Export with a function that adds those, unless that is nil.
+func (s *People) ExportWith(ctx context.Context, personID string, w io.Writer, sealed func(*zip.Writer) error) error {
 	p, err := s.Person(ctx, personID)
 	if err != nil {
 		return err
@@ -63,13 +64,14 @@ func (s *People) ExportWith(ctx context.Context, personID string, w io.Writer, m
 		if !store.IsServiceBucket(b.Name) {
 			return x.bucket(ctx, b)
 		}
-		if mail == nil {
-			x.leftOut = append(x.leftOut, `your mail (log in with your password, and download "My data")`)
+		const missing = `your mail, calendars and contacts (log in with your password, and download "My data")`
+		if sealed == nil && !slices.Contains(x.leftOut, missing) {
+			x.leftOut = append(x.leftOut, missing)
 		}
 		return nil
 	})
-	if err == nil && mail != nil {
-		err = mail(archive)
+	if err == nil && sealed != nil {
+		err = sealed(archive)
 	}
 	return errors.Join(err, x.tellLeftOut(), archive.Close())
 }

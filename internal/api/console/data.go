@@ -1,11 +1,15 @@
 package console
 
 import (
+	"archive/zip"
+	"errors"
 	"io"
 	"log/slog"
 	"mime"
 
 	"grange/internal/api/content"
+	"grange/internal/mailbox/migrate"
+	"grange/internal/people"
 )
 
 // showData says what somebody can take with her, and what becomes of the rest if she leaves.
@@ -20,8 +24,26 @@ func showData(c *call) error {
 // downloadData sends everything about who asks, as a ZIP archive.
 func downloadData(c *call) error {
 	return c.sendExport(c.person().Name+".zip", "application/zip", func(w io.Writer) error {
-		return c.server.o.People.ExportWith(c.ctx, c.person().ID, w, c.mailExport())
+		return c.server.o.People.ExportWith(c.ctx, c.person().ID, w, c.sealedExport())
 	})
+}
+
+// sealedExport adds her mail, calendars and contacts to the archive of all her data; nil: this session cannot.
+func (c *call) sealedExport() func(*zip.Writer) error {
+	if _, err := c.session.PrivateKey(); errors.Is(err, people.ErrKeyClosed) {
+		return nil
+	}
+	return func(archive *zip.Writer) (err error) {
+		if c.server.o.Mail != nil {
+			err = inMail(func(c *call, d *desk) error {
+				return migrate.WriteMboxes(c.ctx, d.All[0], archive, c.server.o.Now())
+			})(c)
+		}
+		if err == nil && c.server.o.Calendars != nil {
+			err = c.exportCollections(archive)
+		}
+		return err
+	}
 }
 
 // sendExport has the browser save what is written. If that fails half-way, the browser sees it.

@@ -18,6 +18,7 @@ import (
 	"grange/internal/admission"
 	"grange/internal/api/exchange"
 	"grange/internal/api/identity"
+	"grange/internal/calendar"
 	"grange/internal/files"
 	"grange/internal/people"
 	"grange/internal/trace"
@@ -42,6 +43,8 @@ type Options struct {
 	Devices     Devices
 	// Mail is nil where there is no webmail.
 	Mail *Mail
+	// Calendars is nil where there are no pages for calendars and contacts.
+	Calendars *calendar.Service
 	// Hosts of programs without a login of their own lead people here.
 	Hosts *identity.Hosts
 	// Programs say, for each purpose of app passwords, what people enter in their programs. Passwords can be made for

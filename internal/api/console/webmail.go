@@ -123,13 +123,18 @@ func (c *call) deskOf(all []*mailbox.Mailbox, group string) (d *desk, err error)
 
 // URL is the address of a page about this mailbox. more are names and values for its query, in turn.
 func (d *desk) URL(page string, more ...any) string {
+	return withQuery("/mail"+page, append(more, "box", d.Owner.Group)...)
+}
+
+// withQuery adds names and values to a path, but for the empty ones.
+func withQuery(path string, more ...any) string {
 	q := url.Values{}
-	for more = append(more, "box", d.Owner.Group); len(more) > 0; more = more[2:] {
+	for ; len(more) > 0; more = more[2:] {
 		if value := fmt.Sprint(more[1]); value != "" {
 			q.Set(fmt.Sprint(more[0]), value)
 		}
 	}
-	return strings.TrimSuffix("/mail"+page+"?"+q.Encode(), "?")
+	return strings.TrimSuffix(path+"?"+q.Encode(), "?")
 }
 
 // Folders are those with a role, and then the others.

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"grange/internal/mailbox/migrate"
-	"grange/internal/people"
 )
 
 func showMailMove(c *call, d *desk) error {
@@ -88,16 +87,4 @@ func exportMail(c *call, d *desk) error {
 		}
 		return archive.Close()
 	})
-}
-
-// mailExport adds her mail to the archive of all her data; nil: this session cannot.
-func (c *call) mailExport() func(*zip.Writer) error {
-	if _, err := c.session.PrivateKey(); c.server.o.Mail == nil || errors.Is(err, people.ErrKeyClosed) {
-		return nil
-	}
-	return func(archive *zip.Writer) error {
-		return inMail(func(c *call, d *desk) error {
-			return migrate.WriteMboxes(c.ctx, d.All[0], archive, c.server.o.Now())
-		})(c)
-	}
 }

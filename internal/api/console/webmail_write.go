@@ -185,7 +185,7 @@ func (o *opened) asForm() (url.Values, error) {
 	return f, err
 }
 
-// correspondents are those whom she has written to lately, the last first.
+// correspondents are those whom she has written to lately, the last first, and then her contacts.
 func (c *call) correspondents(d *desk) (known []string, _ error) {
 	const most = 300
 	own, err := c.deskOf(d.All, "")
@@ -204,7 +204,9 @@ func (c *call) correspondents(d *desk) (known []string, _ error) {
 		}
 		return nil
 	})
-	return known, err
+	contacts, failure := c.contactLines()
+	contacts = slices.DeleteFunc(contacts, func(line string) bool { return slices.Contains(known, line) })
+	return append(known, contacts...), cmp.Or(err, failure)
 }
 
 // draftOf makes a message of a form. wrong says why it can be kept, but not sent.

@@ -21,6 +21,7 @@ import (
 	"grange/internal/calendar"
 	"grange/internal/calendar/push"
 	"grange/internal/ical"
+	"grange/internal/phrase"
 	"grange/internal/vcard"
 )
 
@@ -50,6 +51,8 @@ type Options struct {
 	Push      *push.Service
 	// URL is where devices find this server, without a slash at its end.
 	URL func() string
+	// Language finds that of a public page by its code. Default: all are English.
+	Language func(code string) (phrase.Language, bool)
 }
 
 // Server has the handlers for a dav.Server.

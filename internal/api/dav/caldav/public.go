@@ -44,12 +44,12 @@ func (s *Server) publicMount(prefix string, serve func(*call, context.Context, s
 	}
 }
 
-// servePublished serves OWNER/NAME.ics and OWNER/NAME.xml as files, and OWNER/NAME/ as a collection.
+// servePublished serves OWNER/NAME.ics, .xml and .html as files, and OWNER/NAME/ as a collection.
 func (c *call) servePublished(ctx context.Context, rest string) error {
 	owner, rest, _ := strings.Cut(rest, "/")
 	name, entry, inside := strings.Cut(rest, "/")
 	extension := path.Ext(name)
-	if inside || !slices.Contains([]string{".ics", ".xml"}, extension) {
+	if inside || !slices.Contains([]string{".ics", ".xml", ".html"}, extension) {
 		extension = ""
 	}
 	name = strings.TrimSuffix(name, extension)
@@ -63,6 +63,8 @@ func (c *call) servePublished(ctx context.Context, rest string) error {
 		r = r.member(entry, nil)
 	case extension != "" && c.Method != http.MethodGet && c.Method != http.MethodHead:
 		return dav.ErrMethod
+	case extension == ".html":
+		return c.showPage(ctx, one)
 	case extension == ".xml":
 		return c.exportXML(ctx, one)
 	}
