@@ -92,7 +92,8 @@ func TestTimeZonesAreNotTheServers(t *testing.T) {
 	time.Local = must(Zone("Pacific/Auckland"))
 	for _, param := range []string{"", ";TZID=Local", ";TZID=localtime", ";TZID=/etc/localtime", ";TZID=Nowhere"} {
 		o := must(ParseObject(file(event("DTSTART" + param + ":20260601T120000"))))
-		if got := in2026(t, o, nil) + " " + in2026(t, o, must(Zone(string(file(ownZone))))); got != "0601T1200+0 0601T1000+0" {
+		got := in2026(t, o, nil) + " " + in2026(t, o, must(Zone(string(file(ownZone)))))
+		if got != "0601T1200+0 0601T1000+0" {
 			t.Errorf("%q: got %s", param, got)
 		}
 	}

@@ -84,7 +84,8 @@ func (s *Service) authorization(ctx context.Context, origin string) (string, err
 	if err != nil {
 		return "", err
 	}
-	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: key}, new(jose.SignerOptions).WithType("JWT"))
+	header := new(jose.SignerOptions).WithType("JWT")
+	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: key}, header)
 	if err != nil {
 		return "", err
 	}
@@ -125,7 +126,7 @@ func (s *Service) send(ctx context.Context, to *Subscription, topic string) (exi
 	}
 	answer, err := s.o.Web.RoundTrip(r)
 	if err != nil {
-		return true, nil //nolint:nilerr // a member's push service is not the operator's concern
+		return true, nil // a member's push service is not the operator's concern
 	}
 	defer answer.Body.Close()
 	return answer.StatusCode != http.StatusNotFound && answer.StatusCode != http.StatusGone, nil

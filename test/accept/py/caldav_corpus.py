@@ -16,7 +16,7 @@ count = collections.Counter()
 
 
 def numbered(data, number):
-    return re.sub(rb"(?im)^(UID(;[^:\n]*)?:)(?=\s*?[ \t]\S|\S)", rb"\g<1>%d-" % number, data)
+    return re.sub(rb"(?im)^(UID([;\s][^:]*)?:)(?=\s*?[ \t]\S|\S)", rb"\g<1>%d-" % number, data)
 
 
 def entries(data):
@@ -35,12 +35,14 @@ for file in sorted(pathlib.Path(sys.argv[3]).rglob("*.ics")):
     assert status in (200, 403), (file, status, answer)
     imported.append((file, entries(data), status == 403 or json.loads(answer)["refused"] > 0))
 exported = set(entries(must("GET", CALENDAR)))
+# An entry with the UID of another in its file gets a new one, and of such that differ only by DTSTAMP one is kept.
+identity = re.compile(rb"(?m)^(UID|DTSTAMP)\b.*\n([ \t].*\n)*")
+renamed = {identity.sub(b"", entry) for entry in exported if b"\nUID" not in entry}
 for file, written, told in imported:
     for entry in written:
-        if entry not in exported:  # one that has the UID of another in its file gets a new one
-            entry = re.sub(rb"(?m)^UID\b.*\n([ \t].*\n)*", b"", entry)
-        assert entry in exported or told, (file, entry)
-        count["entries" if entry in exported else "refused"] += 1
+        fate = "entries" if entry in exported else "renamed" if identity.sub(b"", entry) in renamed else "refused"
+        assert fate != "refused" or told, (file, entry)
+        count[fate] += 1
 
 for file in sorted(pathlib.Path(sys.argv[3]).rglob("*.vcf")):
     count["files"] += 1
@@ -57,4 +59,4 @@ assert len(ElementTree.fromstring(must("REPORT", CALENDAR, f"<C:calendar-query {
 assert len(ElementTree.fromstring(must("REPORT", CONTACTS, '<addressbook-query xmlns="urn:ietf:params:xml:ns:carddav">'
                                        '<D:prop xmlns:D="DAV:"><address-data/></D:prop></addressbook-query>'))) > 100
 print(dict(count))
-assert count["files"] > 1500 and count["refused"] < count["entries"] / 50
+assert count["files"] > 1500 and count["refused"] + count["renamed"] < count["entries"] / 50

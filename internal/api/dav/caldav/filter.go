@@ -206,7 +206,9 @@ func (m *matcher) component(f *filter, parent, c *ical.Component) bool {
 	}
 	for _, inner := range f.comps {
 		named := slices.DeleteFunc(slices.Clone(c.Children), func(c *ical.Component) bool { return c.Name != inner.name })
-		results = append(results, among(inner, named, func(child *ical.Component) bool { return m.component(inner, c, child) }))
+		results = append(results, among(inner, named, func(child *ical.Component) bool {
+			return m.component(inner, c, child)
+		}))
 	}
 	if f.during != nil {
 		results = append(results, m.overlaps(*f.during, parent, c))

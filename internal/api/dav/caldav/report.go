@@ -148,7 +148,7 @@ func (c *call) query(ctx context.Context, r *resource, root *dav.Element, add fu
 	})
 }
 
-// multiget is RFC 4791 §7.9 and RFC 6352 §8.7. It reads only in the collection at which it is asked, and each entry once.
+// multiget is RFC 4791 §7.9 and RFC 6352 §8.7. It reads only in the collection of the request, and each entry once.
 func (c *call) multiget(ctx context.Context, r *resource, root *dav.Element, m *dav.Multistatus, find *dav.Find) error {
 	if err := c.Take(pageBytes); err != nil {
 		return err
