@@ -88,7 +88,7 @@ func (a *app) bucketDeleteCommand() *cobra.Command {
 			return a.deleted("bucket", args[0])
 		}),
 	}
-	command.Flags().BoolVar(&erase, "erase-mail", false, "it is a mailbox (_service-...): delete all its mail for good")
+	command.Flags().BoolVar(&erase, "erase", false, "it holds mail or calendars (_service-...): delete all for good")
 	return command
 }
 

@@ -243,7 +243,7 @@ func (r *restore) one(ctx context.Context, o RestoreOptions) error {
 		name = o.As
 	}
 	if (store.IsServiceBucket(name) || store.IsServiceBucket(o.Bucket)) && (name != o.Bucket || o.Account != "") {
-		return fmt.Errorf("%w: a mailbox comes back only under its own name, for its own account", catalog.ErrInvalid)
+		return fmt.Errorf("%w: mail and calendars come back only under their own name and account", catalog.ErrInvalid)
 	}
 	v, err := r.o.Catalog.Read(ctx)
 	if err != nil {

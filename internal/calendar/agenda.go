@@ -13,8 +13,11 @@ import (
 	"grange/internal/ical"
 )
 
-// agendaMax is how many occurrences a page gets at most.
-const agendaMax = 2000
+// A page gets so many occurrences at most, and what is found within that much computing.
+const (
+	agendaMax  = 2000
+	agendaTime = 2 * time.Second
+)
 
 // Occurrence is an instance of an event or a task, for a page. Its texts are cut short.
 type Occurrence struct {
@@ -38,9 +41,15 @@ func Agenda(ctx context.Context, r Range, calendars ...*Collection) (all []Occur
 		cut, all = cut || len(all) > agendaMax, all[:min(len(all), agendaMax)]
 	}
 	zone := r.From.Location()
+	var busy time.Duration
 	for _, c := range calendars {
 		who := c.home.s.parties(ctx)
 		err := c.Each(ctx, r, func(o *Object) error {
+			if busy > agendaTime {
+				cut = true
+				return errEnough
+			}
+			defer func(began time.Time) { busy += time.Since(began) }(time.Now())
 			event, err := ical.ParseObject(o.Data)
 			if err != nil || event.Kind != "VEVENT" && event.Kind != "VTODO" {
 				return err

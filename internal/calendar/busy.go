@@ -12,10 +12,11 @@ import (
 // periodsMax bounds an answer about free and busy times.
 const periodsMax = 50_000
 
-// noteTiming keeps when an event is, where it can be read while its owner is away. What she has declined is left free.
-func (t *step) noteTiming(ctx context.Context, h *head, d *draft) error {
-	if d.event.Kind != "VEVENT" && d.event.Kind != "VAVAILABILITY" || h.Feed != nil {
-		return nil
+// timingOf is when an event is, to be read while its owner is away; nil: it takes no time. What she has declined is
+// left free.
+func (t *step) timingOf(ctx context.Context, h *head, d *draft) ([]byte, error) {
+	if h.Kind != Calendar || d.event.Kind != "VEVENT" && d.event.Kind != "VAVAILABILITY" || h.Feed != nil {
+		return nil, nil
 	}
 	times, who := timesOnly(d.event), t.parties(ctx)
 	stripped := partsOf(times, d.event.Kind)
@@ -29,8 +30,7 @@ func (t *step) noteTiming(ctx context.Context, h *head, d *draft) error {
 			ical.SetValue(stripped[i], "STATUS", "TENTATIVE")
 		}
 	}
-	t.set(h.key(timings, d.name), frame(&d.span, ical.Encode(times)))
-	return who.err
+	return frame(&d.span, ical.Encode(times)), who.err
 }
 
 // eachTiming visits those that may touch a range, with what the step has written.

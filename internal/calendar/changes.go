@@ -244,7 +244,10 @@ func (c *Collection) undo(ctx context.Context, t *step, h *head, sequence int64)
 	if was == nil {
 		return unlessMissing(c.remove(ctx, t, h, l.Name, Conditions{}))
 	}
-	_, err = c.put(ctx, t, h, l.Name, was.Data, Conditions{})
+	e, _, err := read[entry](ctx, t.account, h.key(versions, numbered(sequence)))
+	if e != nil {
+		_, err = c.put(ctx, t, h, l.Name, was.Data, Conditions{restores: e.Organizer})
+	}
 	return err
 }
 

@@ -203,6 +203,9 @@ func (c *Collection) classFor(e *entry) class {
 	if c.Right == Own || !c.isStranger() && e.Author == c.home.Person.ID {
 		return public
 	}
+	if e.Unasked && c.isStranger() {
+		return private
+	}
 	return max(e.Class, c.least)
 }
 
@@ -346,8 +349,8 @@ func (c *Collection) Move(
 			return ErrDenied
 		case together:
 			return cmp.Or(t.erase(h, moved), arrive(t))
-		case moved.Organizer != t.by:
-			moved.Organizer = "" // nobody takes along the right to invite in another's name
+		case moved.Organizer != "" && moved.Organizer != t.by:
+			return ErrDenied // nobody takes along the right to invite in another's name
 		}
 		return nil
 	})

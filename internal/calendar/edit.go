@@ -186,12 +186,13 @@ func (e *Event) setTimes() error {
 		}
 	}
 	if moved || !e.End.Equal(e.was.End) || e.was.Repeat == "" && e.Repeat != "" {
-		e.Part.Props.Set(ical.TimeProp("DTSTART", e.Start.In(zone), e.AllDay))
-		e.Part.Props.Set(ical.TimeProp("DTEND", e.End.In(zone), e.AllDay))
-		delete(e.Part.Props, "DURATION")
+		e.place(e.Part, e.Start.In(zone))
 	}
 	if e.Part != e.whole.Master() {
 		return nil
+	}
+	if e.Repeat == OtherRule && DaysBetween(e.was.Start.In(zone), e.Start.In(zone)) != 0 {
+		return ErrRule
 	}
 	if moved {
 		e.moveExceptions(zone)
@@ -200,6 +201,17 @@ func (e *Event) setTimes() error {
 		return nil
 	}
 	return e.setRule()
+}
+
+// place has a part begin at a time, and last as long as the event.
+func (e *Event) place(part *ical.Component, start time.Time) {
+	end := start.Add(e.End.Sub(e.Start))
+	if e.AllDay {
+		end = AddDays(start, DaysBetween(e.Start, e.End))
+	}
+	part.Props.Set(ical.TimeProp("DTSTART", start, e.AllDay))
+	part.Props.Set(ical.TimeProp("DTEND", end, e.AllDay))
+	delete(part.Props, "DURATION")
 }
 
 func (e *Event) setRule() error {
@@ -227,6 +239,7 @@ func (e *Event) moveExceptions(zone *time.Location) {
 	start := e.Start.In(zone)
 	days := DaysBetween(e.was.Start.In(zone), start)
 	for _, part := range e.whole.Parts() {
+		regular := part != e.Part && instanceOf(e.whole, part).Equal(timeOf(e.whole, part, "DTSTART"))
 		for _, name := range []string{"EXDATE", "RECURRENCE-ID"} {
 			before := part.Props[name]
 			delete(part.Props, name)
@@ -237,7 +250,9 @@ func (e *Event) moveExceptions(zone *time.Location) {
 					t = time.Date(t.Year(), t.Month(), t.Day()+days, start.Hour(), start.Minute(), start.Second(), 0, zone)
 					now := ical.TimeProp(name, t, e.AllDay)
 					setParam(now, "RANGE", p.Params.Get("RANGE"))
-					part.Props.Add(now)
+					if part.Props.Add(now); regular {
+						e.place(part, t)
+					}
 				}
 			}
 		}

@@ -65,8 +65,9 @@ type root struct {
 	Default string            `json:"default,omitempty"`
 	Counts  map[string]counts `json:"counts"`
 	// Clock is the last stamp: Unix microseconds, or more where a clock went back.
-	Clock   int64 `json:"clock,omitempty"`
-	Waiting int   `json:"waiting,omitempty"`
+	Clock   int64          `json:"clock,omitempty"`
+	Waiting int            `json:"waiting,omitempty"`
+	Senders map[string]int `json:"senders,omitempty"` // bytes that wait, by a short hash
 	// Locked counts those of the waiting messages that she could not open when she had so many Keys.
 	Locked   int       `json:"locked,omitempty"`
 	Keys     int       `json:"keys,omitempty"`
@@ -108,6 +109,8 @@ type entry struct {
 	Modified    time.Time `json:"modified"`
 	span
 	Class class `json:"class,omitempty"`
+	// Unasked says that it is an invitation which she has never accepted: nobody writes on her public page so.
+	Unasked bool `json:"unasked,omitempty"`
 	// Author is the id of who made it, and Organizer of the person in whose name invitations went from this copy.
 	Author      string   `json:"author,omitempty"`
 	Organizer   string   `json:"organizer,omitempty"`

@@ -137,6 +137,9 @@ func (s *Service) fromOutside(data []byte) (*message, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkSendable(event); err != nil {
+		return nil, err
+	}
 	m := &message{Method: method(strings.ToUpper(ical.Value(event.Calendar, "METHOD"))), ByMail: true, event: event}
 	scrub(event.Calendar)
 	m.Stamp = max(0, min(timeOf(event, event.Parts()[0], "DTSTAMP").UnixMicro(), s.o.Now().UnixMicro()))
@@ -174,8 +177,8 @@ func (s *Service) Arrived(ctx context.Context, personID string, c mime.Content, 
 	return unlessFinal(s.deliver(ctx, party{id: to.ID, owner: to}, m))
 }
 
-// Adopt puts an event from a mail into her calendar because she wants that, unless she has it, and tells where it is.
-// Nobody is told.
+// Adopt puts an event from a mail into her calendar because she wants that, and tells where it is. One that she has
+// from an organizer outside is brought up to date: iCloud and others do not write from his address. Nobody is told.
 func (h *Home) Adopt(ctx context.Context, data []byte) (collection, name string, err error) {
 	m, err := h.s.fromOutside(data)
 	if err != nil {
@@ -183,12 +186,16 @@ func (h *Home) Adopt(ctx context.Context, data []byte) (collection, name string,
 	}
 	err = h.change(ctx, personOwner(h.Person), func(t *step) (err error) {
 		var in *head
+		who := t.parties(ctx)
+		organizer := who.organizer(m.event)
 		if in, name, err = t.findUID(ctx, hashed(m.event.UID), t.opens); in != nil {
-			collection = in.Name
+			collection, m.From = in.Name, organizer.id
+			if err == nil && organizer.id != "" && !organizer.inside() && (m.Method == request || m.Method == cancel) {
+				_, err = t.apply(ctx, in, name, t.by, m)
+			}
 			return err
 		}
-		in, who := t.defaultFor(m.event.Kind), t.parties(ctx)
-		if in == nil || m.Method == reply || m.Method == cancel || who.organizer(m.event).id == t.by {
+		if in = t.defaultFor(m.event.Kind); in == nil || m.Method == reply || m.Method == cancel || organizer.id == t.by {
 			return ErrNotFound
 		}
 		for _, part := range m.event.Parts() {

@@ -94,6 +94,22 @@ func organizerOf(o *ical.Object) *ical.Prop {
 	return nil
 }
 
+// checkSendable bounds what a message can make of the calendar that it comes into.
+func checkSendable(o *ical.Object) error {
+	const partsMax = 1000
+	seen := map[int64]bool{}
+	for _, part := range o.Parts() {
+		instance := instanceOf(o, part)
+		if seen[instance.Unix()] || instance.IsZero() != (part.Props.Get("RECURRENCE-ID") == nil) {
+			return ical.ErrObject
+		}
+		if seen[instance.Unix()] = true; len(seen) > partsMax || len(o.UID)+len(ical.Value(part, "ORGANIZER")) > 4*nameMax {
+			return ErrTooLarge
+		}
+	}
+	return nil
+}
+
 // organizer has no id if there is none, or if the parts name different ones.
 func (ps *parties) organizer(o *ical.Object) party {
 	if organizerOf(o) == nil {
@@ -176,9 +192,22 @@ func whenOf(o *ical.Object, part *ical.Component) string {
 		length, _ := p.Duration() // one that cannot be read is none
 		end = start.Add(length)
 	}
-	rule := strings.Split(ical.Value(part, "RRULE"), ";")
-	slices.Sort(rule)
-	return fmt.Sprint(start.Unix(), end.Unix(), rule, part.Props["RDATE"])
+	when := []string{fmt.Sprint(start.Unix(), end.Unix(), part.Props["RDATE"], part.Props["EXRULE"])}
+	for _, rule := range part.Props["RRULE"] {
+		when = append(when, slices.Sorted(strings.SplitSeq(rule.Value, ";"))...)
+	}
+	if len(when) > 1 || reachesOn(part) { // zones that agree today may not in another season
+		for week := range 53 {
+			when = append(when, start.AddDate(0, 0, 7*week).Format("-0700"))
+		}
+	}
+	return hashed(when...)
+}
+
+// reachesOn tells whether an exception holds for all later instances, too.
+func reachesOn(part *ical.Component) bool {
+	p := part.Props.Get("RECURRENCE-ID")
+	return p != nil && strings.EqualFold(p.Params.Get("RANGE"), "THISANDFUTURE")
 }
 
 // gistOf differs when attendees should hear of a change.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -13,8 +14,12 @@ import (
 )
 
 const (
-	// waitingMax is how many messages wait for somebody who is away. New invitations from outside get a tenth of that.
+	// waitingMax is how many messages wait for somebody who is away.
 	waitingMax = 2000
+	// senderMax is how many bytes those of one sender take, where each counts for at least messageMin. All answers by mail
+	// are one sender, and so is all other mail.
+	senderMax  = 4 << 20
+	messageMin = 8 << 10
 	// outsideMax is the size of a message from outside, in bytes.
 	outsideMax = 256 << 10
 	inboxMax   = 200
@@ -45,7 +50,7 @@ type waiting struct {
 // deliver hands a message over. It may be repeated, and come after a later one.
 func (s *Service) deliver(ctx context.Context, to party, m *message) error {
 	if to.isPerson() && (m.Method == reply || m.Method == undelivered) {
-		if found, err := s.deliverElsewhere(ctx, to, m); found || err != nil {
+		if err := s.deliverElsewhere(ctx, to, m); err != nil {
 			return err
 		}
 	}
@@ -82,17 +87,9 @@ func (t *step) isLate(ctx context.Context, to party, m *message) (bool, error) {
 }
 
 // deliverElsewhere brings an answer to a meeting that its organizer keeps in the calendar of somebody else.
-func (s *Service) deliverElsewhere(ctx context.Context, to party, m *message) (found bool, err error) {
-	home, uid := s.homeOf(ctx, to.owner.person, nil), hashed(m.event.UID)
-	defer home.Close()
-	err = home.eachHead(ctx, func(a *account, h *head) error {
-		if a.owner.ID == to.id || h.Private || !h.takesInvitations() {
-			return nil
-		}
-		name, err := a.nameOf(ctx, h, uid)
-		if name == "" {
-			return err
-		}
+func (s *Service) deliverElsewhere(ctx context.Context, to party, m *message) error {
+	uid := hashed(m.event.UID)
+	return s.eachCopy(ctx, to.id, to.id, uid, func(a *account, h *head, name string) error {
 		return s.change(ctx, a.owner, nil, func(t *step) error {
 			h := t.byID(h.ID)
 			if !h.live() || h.Private {
@@ -102,7 +99,7 @@ func (s *Service) deliverElsewhere(ctx context.Context, to party, m *message) (f
 			if err != nil || old == nil || old.Organizer != to.id || old.UID != uid {
 				return err
 			}
-			found, t.by = true, Address(m.From)
+			t.by = Address(m.From)
 			if late, err := t.isLate(ctx, to, m); late || err != nil {
 				return err
 			}
@@ -110,33 +107,32 @@ func (s *Service) deliverElsewhere(ctx context.Context, to party, m *message) (f
 			return err
 		})
 	})
-	return found, err
 }
 
 // receive applies a message to a calendar that the cluster can open, and keeps it for when its recipient is back.
 func (t *step) receive(ctx context.Context, m message) (err error) {
 	h, name, err := t.findUID(ctx, hashed(m.event.UID), func(*head) bool { return true })
-	most := waitingMax
 	switch {
 	case err != nil:
 		return err
 	case h == nil && (m.Method == reply || m.Method != request && t.Waiting == 0):
 		clear(t.written) // it is about nothing that she has
 		return nil
-	case h == nil && m.ByMail:
-		most /= 10
-	case h == nil:
+	case h == nil && !m.ByMail:
 		h = t.defaultFor(m.event.Kind)
 	}
 	if h != nil && !h.Private {
-		if m.Applied, err = t.apply(ctx, h, name, t.owner.ID, &m); !m.Applied || t.Waiting >= most/2 {
+		if m.Applied, err = t.apply(ctx, h, name, t.owner.ID, &m); !m.Applied {
 			return err
 		}
 	}
-	if err != nil || t.Waiting >= most {
-		return cmp.Or(err, ErrTooMany)
-	}
 	w, body := waiting{t.owner.person.Key != nil}, frame(&m, ical.Encode(m.event.Calendar))
+	if !t.roomToWait(&m, len(body)) {
+		if m.Applied {
+			return nil
+		}
+		return ErrTooMany
+	}
 	if w.Sealed {
 		body, err = t.owner.person.SealTo(body, messagePlace)
 	}
@@ -148,11 +144,26 @@ func (t *step) receive(ctx context.Context, m message) (err error) {
 	return err
 }
 
+func (t *step) roomToWait(m *message, size int) bool {
+	sender := m.From
+	if m.ByMail {
+		sender = strconv.FormatBool(m.Method == reply)
+	}
+	if sender = hashed(t.owner.ID, sender)[:4]; t.Waiting >= waitingMax || t.Senders[sender]+size > senderMax {
+		return false
+	}
+	if t.Senders == nil {
+		t.Senders = map[string]int{}
+	}
+	t.Senders[sender] += max(size, messageMin)
+	return true
+}
+
 // takeWaiting applies what has come for her, in its order. What is sealed to a key that she has lost stays for Keep.
 func (h *Home) takeWaiting(ctx context.Context) (err error) {
 	for more, rounds := true, 0; more && err == nil && rounds < waitingMax; rounds++ {
 		err = h.change(ctx, personOwner(h.Person), func(t *step) error {
-			more, t.Locked, t.Keys = false, 0, len(t.keys)
+			more, t.Locked, t.Keys, t.Senders = false, 0, len(t.keys), nil
 			t.saveRoot()
 			if err := t.trimInbox(ctx); err != nil {
 				return err
@@ -273,7 +284,7 @@ func (t *step) apply(ctx context.Context, h *head, name, self string, m *message
 	if err != nil {
 		return false, err
 	}
-	if old != nil {
+	if d.Unasked = true; old != nil {
 		if d.Organizer = old.Organizer; !u.substantial {
 			d.ScheduleTag = old.ScheduleTag
 		}

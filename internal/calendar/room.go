@@ -183,7 +183,7 @@ func (t *step) book(ctx context.Context, h *head, m *message) error {
 
 func (t *step) tryBooking(ctx context.Context, h *head, old *entry, name string, m *message) (taken bool, err error) {
 	booking := &ical.Object{Calendar: timesOnly(m.event), UID: m.event.UID, Kind: m.event.Kind}
-	organizer := *organizerOf(m.event)
+	organizer := ical.Prop{Name: "ORGANIZER", Value: organizerOf(m.event).Value}
 	var clashing map[*ical.Component]bool
 	if err = ErrNotFound; h.live() && t.owner.active() {
 		clashing, err = t.clashes(ctx, h, name, booking)
@@ -197,7 +197,7 @@ func (t *step) tryBooking(ctx context.Context, h *head, old *entry, name string,
 				ical.SetValue(part, "STATUS", "CANCELLED")
 			}
 			taken = taken || !isCancelled(part)
-			part.Props["UID"] = m.event.Parts()[0].Props["UID"]
+			ical.SetText(part, "UID", m.event.UID)
 			ical.SetText(part, "SUMMARY", t.s.called(m.From))
 			part.Props.Set(&organizer)
 			part.Props.Set(&ical.Prop{Name: "ATTENDEE", Value: "mailto:" + m.To, Params: ical.Params{partStat: {status}}})
@@ -215,4 +215,22 @@ func (t *step) tryBooking(ctx context.Context, h *head, old *entry, name string,
 	}
 	t.post(outgoing{Method: reply, From: "mailto:" + m.To, To: []string{Address(organizer.Value)}}, booking.Calendar)
 	return taken, nil
+}
+
+// dropRooms keeps an event that comes without scheduling from saying that it has a room.
+func (d *draft) dropRooms() {
+	if organizerOf(d.event) == nil {
+		return
+	}
+	found := false
+	for _, part := range d.event.Parts() {
+		dropProps(part, "ATTENDEE", func(p ical.Prop) bool {
+			isRoom := strings.HasSuffix(Address(p.Value), roomsDomain)
+			found = found || isRoom
+			return isRoom
+		})
+	}
+	if found {
+		d.data = ical.Encode(d.event.Calendar)
+	}
 }

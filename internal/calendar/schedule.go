@@ -48,14 +48,13 @@ func (t *step) schedule(ctx context.Context, h *head, old *entry, d *draft, cond
 	case h.Room != "" && d != nil:
 		return nil
 	}
-	// Programs move an event by writing a copy and deleting the first; and who may write in one calendar has no say over
-	// a meeting in another.
-	twin, _, err := t.findUID(ctx, hashed(cmp.Or(is, was).UID), func(other *head) bool { return other != h })
-	intrudes := t.by != t.owner.ID && !t.owner.IsGroup() && (old == nil || old.Organizer == "")
-	if err != nil || twin != nil && h.Room == "" && (d == nil || intrudes) {
-		return err
-	}
 	who := t.parties(ctx)
+	if h.Room == "" {
+		var silent bool
+		if was, silent, err = t.besideTwin(ctx, h, old, was, is); silent || err != nil {
+			return err
+		}
+	}
 	if was != nil && who.organizer(was).id != who.organizer(is).id {
 		if _, err := t.scheduleAs(h, old, &scheduling{t: t, who: who, was: was, cond: cond}); err != nil {
 			return err
@@ -73,8 +72,68 @@ func (t *step) schedule(ctx context.Context, h *head, old *entry, d *draft, cond
 	return cmp.Or(err, who.err)
 }
 
+// besideTwin looks for the same event in another calendar. Programs move one by writing a copy and deleting the first,
+// of which nobody should hear; and who may write in one calendar has no say over a meeting in another. It tells what the
+// change is to be compared with.
+func (t *step) besideTwin(
+	ctx context.Context, h *head, old *entry, was, is *ical.Object,
+) (_ *ical.Object, silent bool, err error) {
+	uid := hashed(cmp.Or(is, was).UID)
+	twin, name, err := t.findUID(ctx, uid, func(other *head) bool { return other != h })
+	switch {
+	case err != nil:
+		return nil, false, err
+	case twin == nil && is == nil && old.Organizer != "":
+		err = t.s.eachCopy(ctx, old.Organizer, t.owner.ID, uid, func(*account, *head, string) error {
+			silent = true
+			return nil
+		})
+		return was, silent, err
+	case twin == nil:
+		return was, false, nil
+	case is == nil, t.by != t.owner.ID && !t.owner.IsGroup() && (old == nil || old.Organizer == ""):
+		return was, true, nil
+	case old != nil || !t.opens(twin) || t.by != t.owner.ID:
+		return was, false, nil
+	}
+	first, err := t.entry(ctx, twin, name)
+	if err != nil || first == nil {
+		return nil, false, err
+	}
+	if was, err = ical.ParseObject(first.data); err != nil || t.who.organizer(was).id != t.who.organizer(is).id {
+		return nil, false, err
+	}
+	return was, false, nil
+}
+
+// eachCopy visits the events of a UID from which invitations went in a person's name, in all accounts but one.
+func (s *Service) eachCopy(
+	ctx context.Context, organizer, except, uid string, visit func(a *account, h *head, name string) error,
+) error {
+	o, err := s.owner(organizer)
+	if err != nil {
+		return unlessMissing(err)
+	}
+	home := s.homeOf(ctx, o.person, nil)
+	defer home.Close()
+	return home.eachHead(ctx, func(a *account, h *head) error {
+		if a.owner.ID == except || !h.takesInvitations() {
+			return nil
+		}
+		name, err := a.nameOf(ctx, h, uid)
+		if name == "" {
+			return err
+		}
+		if e, _, err := read[entry](ctx, a, h.key(objects, name)); e == nil || e.Organizer != organizer {
+			return err
+		}
+		return visit(a, h, name)
+	})
+}
+
 // scheduleAs finds out in whose name a change is made, and tells the id of the organizer if it is in hers. Who may
-// write in a calendar acts for its owner, and for whoever has put a meeting of her own there.
+// write in a calendar acts for its owner, and for whoever has put a meeting of her own there. Once she has no
+// say there herself, it can only be called off.
 func (t *step) scheduleAs(h *head, old *entry, s *scheduling) (organizer string, err error) {
 	event, self := cmp.Or(s.is, s.was), t.owner.ID
 	if h.Room != "" {
@@ -86,7 +145,12 @@ func (t *step) scheduleAs(h *head, old *entry, s *scheduling) (organizer string,
 	switch id := s.organizer.id; {
 	case err != nil || id == "":
 		return "", err
-	case id == self, old != nil && old.Organizer == id, id == t.by && (old == nil || !s.who.attends(event, self)):
+	case id == self, id == t.by && (old == nil || !s.who.attends(event, self)):
+		return id, s.organize()
+	case old != nil && old.Organizer == id, s.cond.restores == id:
+		if r, err := t.s.rightOf(s.organizer.owner.person, t.owner, h); r < Write && s.is != nil {
+			return "", cmp.Or(err, ErrDenied)
+		}
 		return id, s.organize()
 	case byServer(organizerOf(event)):
 		s.answer(self)
@@ -155,9 +219,19 @@ func (s *scheduling) organize() error {
 	if s.is != nil && len(before) > 0 {
 		s.carryOver(s.organizer.id)
 	}
+	if s.was == nil && s.cond.restores != "" { // it has to outdo its own CANCEL
+		for _, part := range s.is.Parts() {
+			raiseSequence(part, sequenceOf(part)+2)
+		}
+	}
 	now := s.guestsOf(s.is)
 	if len(now) > ical.AttendeesMax {
 		return ical.ErrTooManyAttendees
+	}
+	if len(now) > 0 {
+		if err := checkSendable(s.is); err != nil {
+			return err
+		}
 	}
 	invitation := outgoing{Method: request, From: s.organizer.id, Update: len(before) > 0}
 	for id, g := range now {
@@ -195,12 +269,14 @@ func (s *scheduling) callOff(guests map[string]*guest) {
 			out.To = append(out.To, Address(g.lines[0].Value))
 		}
 	}
-	if len(out.To) == 0 {
+	if len(out.To) == 0 || checkSendable(s.was) != nil { // nobody was invited to such a one
 		return
 	}
 	for _, part := range s.was.Parts() {
-		ical.SetValue(part, "STATUS", "CANCELLED")
-		raiseSequence(part, sequenceOf(part)+1)
+		// If the meeting goes on without her, a higher number would have her program drop a new invitation.
+		if ical.SetValue(part, "STATUS", "CANCELLED"); s.is == nil {
+			raiseSequence(part, sequenceOf(part)+1)
+		}
 	}
 	s.t.post(out, s.was.Calendar)
 }
@@ -227,7 +303,7 @@ func (s *scheduling) carryOver(self string) {
 			setParam(line, scheduleStatus, known[id].Params.Get(scheduleStatus))
 			if moved {
 				setStatus(line, NeedsAction)
-			} else if s.cond.IfScheduleTag != "" || strings.HasSuffix(id, roomsDomain) {
+			} else if s.cond.IfScheduleTag != "" && id != s.t.by || strings.HasSuffix(id, roomsDomain) {
 				setStatus(line, StatusOf(known[id]))
 			}
 		}
@@ -296,13 +372,16 @@ func (s *scheduling) declined(self string) (answers []*ical.Component) {
 }
 
 // findUID looks for an event in those calendars with the owner's appointments that are chosen; nil: there is none.
+// Private ones come first: nobody else can have put it there.
 func (a *account) findUID(ctx context.Context, uid string, chosen func(*head) bool) (*head, string, error) {
-	for _, h := range a.heads {
-		if !h.takesInvitations() || !chosen(h) {
-			continue
-		}
-		if name, err := a.nameOf(ctx, h, uid); err != nil || name != "" {
-			return h, name, err
+	for _, private := range []bool{true, false} {
+		for _, h := range a.heads {
+			if h.Private != private || !h.takesInvitations() || !chosen(h) {
+				continue
+			}
+			if name, err := a.nameOf(ctx, h, uid); err != nil || name != "" {
+				return h, name, err
+			}
 		}
 	}
 	return nil, "", nil

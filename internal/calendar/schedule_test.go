@@ -43,11 +43,15 @@ func (w *world) busy(address string) (all []string) {
 	return all
 }
 
+func invitation(from, method string, data []byte) string {
+	return "From: <" + from + ">\r\nSubject: x\r\nContent-Type: text/calendar\r\n\r\n" +
+		strings.Replace(string(data), "BEGIN:VEVENT", "METHOD:"+method+"\r\nBEGIN:VEVENT", 1)
+}
+
 // mailIn brings Ada a message from a server.
 func (w *world) mailIn(by *mtatest.Server, from, method string, data []byte) {
 	w.t.Helper()
-	text := "From: <" + from + ">\r\nSubject: x\r\nContent-Type: text/calendar\r\n\r\n" +
-		strings.Replace(string(data), "BEGIN:VEVENT", "METHOD:"+method+"\r\nBEGIN:VEVENT", 1)
+	text := invitation(from, method, data)
 	e := mta.Envelope{Client: by.IP, Hello: "mx.far.test", From: "zoe@far.test", To: []string{"ada@example.org"}}
 	w.Must(errOf(w.MTA.Receive(w.t.Context(), e, strings.NewReader(text))))
 	w.Settle()
@@ -241,4 +245,58 @@ func TestABookingFollowsItsMeeting(t *testing.T) {
 	w.put(w.Calendar("bob"), "b", at(5, 9, 10), byBob, withVan)
 	w.Must(van.Undo(ctx, w.history(w.as("ada", van))[0].Sequence))
 	w.is(answers(w.edit(w.Calendar("bob"))), "[DECLINED]")
+}
+
+func TestAMeetingKeepsItsRoomThroughAMoveAndAnothersUndo(t *testing.T) {
+	w, ctx := newWorld(t), t.Context()
+	w.van()
+	choir := w.Group("choir", w.bob, w.ada)
+	c, err := w.Home("bob").CreateFor(ctx, choir.ID, calendar.Calendar, "dates", calendar.Properties{})
+	w.Must(err)
+	lines := []string{at(1, 9, 10), byAda, withVan}
+	w.put(w.Calendar("ada"), "a", lines...)
+	w.put(w.as("ada", c), "a", lines...)
+	w.Must(w.Calendar("ada").Remove(ctx, "a", always))
+	w.is(w.busy("van@rooms.invalid"), "[1/09-10]")
+	w.Must(c.Remove(ctx, "a", always))
+	w.is(w.busy("van@rooms.invalid"), "[]")
+	w.Must(c.Undo(ctx, w.history(w.as("bob", c))[0].Sequence))
+	w.is(w.busy("van@rooms.invalid"), "[1/09-10]")
+
+	w.Must(w.People.Leave(ctx, mailboxtest.Operator, w.ada.ID, choir.ID))
+	w.fails(errOf(c.Put(ctx, "a", event("a", at(2, 9, 10), byAda, withVan), always)), calendar.ErrDenied)
+	w.Must(errOf(w.Calendar("bob").Import(ctx, event("b", at(1, 9, 10), byBob, withVan))))
+	w.has(w.text(w.Calendar("bob")), "UID:b", "!van@")
+}
+
+func TestNobodyWritesOnHerPublicPageByInvitingHer(t *testing.T) {
+	w, ctx := newWorld(t), t.Context()
+	w.Must(w.Calendar("ada").Publish(ctx, true))
+	w.put(w.Calendar("bob"), "a", at(1, 9, 10), byBob, withAda)
+	for _, want := range []string{"[]", "[1/09]"} {
+		page, err := w.Calendars.Published(ctx, "ada", calendar.FirstCalendar)
+		w.Must(err)
+		w.is(w.agenda(page), want)
+		w.Must(w.edit(w.Calendar("ada")).Reply(ctx, calendar.Accepted))
+	}
+}
+
+// Whatever an organizer mails about an event, its guest can still read her calendar, and others ask when she is free.
+func FuzzNoMessageLocksHerOut(f *testing.F) {
+	series := event("a", "DTSTART;VALUE=DATE:20900601", "RRULE:FREQ=DAILY;COUNT=3", byZoe, withAda)
+	for _, lines := range []string{
+		"RECURRENCE-ID;RANGE=THISANDFUTURE:00010101T000000Z", "RECURRENCE-ID;TZID=Europe/Paris:20900602T000000",
+		at(1, 9, 10) + "\nEND:VEVENT\nBEGIN:VEVENT\nUID:a\nRECURRENCE-ID:20900601T090000Z",
+	} {
+		f.Add("CANCEL", lines)
+		f.Add("REQUEST", lines)
+	}
+	f.Fuzz(func(t *testing.T, method, lines string) {
+		w := newWorld(t)
+		w.Must(errOf(w.Calendar("ada").Put(t.Context(), "a", series, always)))
+		text := invitation("zoe@far.test", method, event("a", byZoe, withAda, lines))
+		w.Must(w.Calendars.Arrived(t.Context(), w.ada.ID, strings.NewReader(text), true))
+		w.agenda(w.Calendar("ada"))
+		w.busy("ada@example.org")
+	})
 }

@@ -38,6 +38,9 @@ func (c *Collection) Import(ctx context.Context, data []byte) (Imported, error) 
 			if old != nil && old.ScheduleTag != "" && !bytes.Equal(old.data, d.data) {
 				return ErrDenied // its attendees and rooms would not hear of the change
 			}
+			if old == nil || old.ScheduleTag == "" {
+				d.dropRooms()
+			}
 			return t.write(ctx, h, old, d)
 		})
 		n.Stored = len(pieces) - n.Refused

@@ -59,6 +59,8 @@ var (
 	ErrBooked = errors.New("calendar: it is booked at that time")
 	// ErrEndless reports a booking that does not end within ten years, so that it cannot be held against all others.
 	ErrEndless = errors.New("calendar: a booking needs an end")
+	// ErrRule reports that a series with OtherRule cannot go to another day: the rule may name its days itself.
+	ErrRule = errors.New("calendar: the rule does not follow to another day")
 	// ErrShared reports that a collection cannot be private while others use it.
 	ErrShared = errors.New("calendar: it is shared")
 	// ErrFeed reports an address that gives no calendar.
@@ -136,6 +138,8 @@ type Conditions struct {
 	IfScheduleTag        string
 	// NoReply keeps the organizer from hearing that an invitation was deleted (RFC 6638, 8.1).
 	NoReply bool
+
+	restores string // the organizer of the version that is brought back
 }
 
 func (c *Conditions) check(e *entry) error {

@@ -20,6 +20,7 @@ type update struct {
 
 // carryOut tells whether anything was changed. Only its organizer changes an event, and each attendee her own answer.
 func (u *update) carryOut() bool {
+	u.alignDays()
 	organizer := u.who.organizer(cmp.Or(u.has, u.m.event)).id
 	switch {
 	case u.has == nil && u.m.Method != request, u.has != nil && u.has.Kind != u.m.event.Kind:
@@ -37,6 +38,20 @@ func (u *update) carryOut() bool {
 		return u.cancel()
 	}
 	return u.invite()
+}
+
+// alignDays mends that Exchange names an instance of whole days by its midnight in some zone.
+func (u *update) alignDays() {
+	if u.has == nil || u.has.Master() == nil || strings.Contains(ical.Value(u.has.Master(), "DTSTART"), "T") {
+		return
+	}
+	for _, part := range u.m.event.Parts() {
+		if p := part.Props.Get("RECURRENCE-ID"); p != nil && strings.HasSuffix(p.Value, "T000000") && p.Value > "1" {
+			p.Value = strings.TrimSuffix(p.Value, "T000000")
+			setParam(p, "TZID", "")
+			setParam(p, "VALUE", "DATE")
+		}
+	}
 }
 
 func (u *update) markUndelivered() (changed bool) {
@@ -95,7 +110,7 @@ func (u *update) cancel() (changed bool) {
 			}
 			if said != u.m.event.Master() {
 				struck = []*ical.Component{part}
-				if strings.EqualFold(said.Props.Get("RECURRENCE-ID").Params.Get("RANGE"), "THISANDFUTURE") {
+				if reachesOn(said) {
 					setParam(part.Props.Get("RECURRENCE-ID"), "RANGE", "THISANDFUTURE")
 				}
 			}

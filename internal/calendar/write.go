@@ -80,6 +80,10 @@ func (t *step) write(ctx context.Context, h *head, old *entry, d *draft) error {
 	if err != nil {
 		return err
 	}
+	timing, err := t.timingOf(ctx, h, d)
+	if err != nil {
+		return err
+	}
 	switch holder, err := t.nameOf(ctx, h, d.UID); {
 	case err != nil:
 		return err
@@ -87,7 +91,7 @@ func (t *step) write(ctx context.Context, h *head, old *entry, d *draft) error {
 		return &UIDConflictError{cmp.Or(holder, d.name)}
 	case old == nil && t.Counts[h.ID].Objects >= ObjectsMax:
 		return ErrTooMany
-	case len(d.data) > ObjectMax:
+	case max(len(d.data), len(timing)) > ObjectMax:
 		return ErrTooLarge
 	}
 	if h.Room != "" {
@@ -109,9 +113,11 @@ func (t *step) write(ctx context.Context, h *head, old *entry, d *draft) error {
 		if organizerOf(d.event) != nil {
 			d.ScheduleTag = cmp.Or(d.ScheduleTag, d.ETag)
 		}
-		if err := t.noteTiming(ctx, h, d); err != nil {
-			return err
+		t.set(h.key(timings, d.name), timing)
+		accepts := func(part *ical.Component) bool {
+			return StatusOf(cmp.Or(t.parties(ctx).attendee(part, t.owner.ID), &ical.Prop{})) == Accepted
 		}
+		d.Unasked = cmp.Or(old, &d.entry).Unasked && !slices.ContainsFunc(d.event.Parts(), accepts)
 	}
 	t.grows = true
 	t.set(h.key(objects, d.name), frame(&d.entry, k.seal(d.data, d.name)))
@@ -151,7 +157,7 @@ func timesOnly(o *ical.Object) *ical.Component {
 	kept := append(strings.Fields("RECURRENCE-ID DTSTAMP SEQUENCE STATUS TRANSP BUSYTYPE PRIORITY"), timeProperties...)
 	var strip func(*ical.Component)
 	strip = func(c *ical.Component) {
-		uid := hashed(ical.Value(c, "UID")) // some programs make it of the title
+		uid := hashed(ical.Text(c, "UID")) // some programs make it of the title
 		maps.DeleteFunc(c.Props, func(name string, _ []ical.Prop) bool { return !slices.Contains(kept, name) })
 		ical.SetValue(c, "UID", uid)
 		c.Children = slices.DeleteFunc(c.Children, func(child *ical.Component) bool { return child.Name != "AVAILABLE" })
@@ -163,6 +169,7 @@ func timesOnly(o *ical.Object) *ical.Component {
 	for _, c := range o.Calendar.Children {
 		if c.Name == o.Kind {
 			c = ical.Clone(c)
+			ical.SetText(c, "UID", o.UID)
 			strip(c)
 		}
 		if c.Name == o.Kind || c.Name == "VTIMEZONE" {

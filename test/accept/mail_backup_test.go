@@ -35,7 +35,7 @@ func TestMailComesBackFromABackupWithANewUIDValidity(t *testing.T) {
 		mustContain(t, p.grange("mail", "address", "list"), "ada@example.org")
 
 		name := regexp.MustCompile(`_service-mail-\w+`).FindString(p.grange("bucket", "list"))
-		p.grange("bucket", "delete", name, "--erase-mail")
+		p.grange("bucket", "delete", name, "--erase")
 		p.grange("restore", target, "--bucket", name, "--passphrase-file", passphrase)
 		p.shows("UID SEARCH ALL", "* SEARCH 1 2 3")
 	})

@@ -119,6 +119,7 @@ func (c *cluster) start(n *node, more ...string) error {
 		"--s3-listen", n.host + ":13900", "--rpc-listen", n.host + ":13901", "--web-listen", n.host + ":13902",
 		"--admin-listen", n.host + ":13903", "--console-listen", n.host + ":13905", "--web-domain", "sites.localhost",
 		"--console-domain", "barn.localhost", "--console-name", "Les Granges de l’Yvette",
+		"--dav-domain", "dav.localhost", "--dav-listen", n.host + ":13906",
 		"--smtp-listen", n.host + ":13925", "--imap-listen", n.host + ":13943", "--mail-resolver", n.host + ":13953",
 	}, more...)...)
 	process.Stdout, process.Stderr = log, log

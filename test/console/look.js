@@ -3,6 +3,7 @@
 "use strict";
 
 const assert = require("node:assert/strict");
+const fs = require("node:fs");
 const path = require("node:path");
 const { chromium } = require("playwright-core");
 const axe = require("axe-core");
@@ -33,6 +34,24 @@ async function look(page, name) {
 
 const heading = (page) => page.textContent("h1");
 const press = (page, name) => page.getByRole("main").getByRole("button", { name, exact: true }).click();
+const follow = (page, name) => page.getByRole("link", { name }).first().click().then(() => page.waitForLoadState());
+const sees = (page, text) => page.getByText(text).first().waitFor().then(() => page.waitForLoadState());
+
+async function logIn(context, name, next) {
+  const page = await context.newPage();
+  page.on("dialog", (d) => (d.type() === "beforeunload" ? d.accept() : assert.fail("a script of a stranger ran")));
+  await page.goto(places.url + next);
+  await page.fill("#name", name);
+  await page.fill("#password", password);
+  await page.keyboard.press("Enter");
+  await page.waitForURL(places.url + next);
+  return page;
+}
+
+async function downloaded(page, click) {
+  const [download] = await Promise.all([page.waitForEvent("download"), click()]);
+  return fs.readFileSync(await download.path(), "utf8");
+}
 
 // machine has the test "kill" or "start" a node of its cluster.
 async function machine(verb, name) {
@@ -74,4 +93,4 @@ async function run(story) {
   }
 }
 
-module.exports = { heading, look, machine, password, pictures, places, press, run };
+module.exports = { downloaded, follow, heading, logIn, look, machine, password, pictures, places, press, run, sees };

@@ -6,10 +6,8 @@ const fs = require("node:fs");
 const net = require("node:net");
 const path = require("node:path");
 const readline = require("node:readline");
-const { look, machine, password, places, press, run } = require("./look.js");
+const { downloaded, follow, logIn, look, machine, places, press, run, sees } = require("./look.js");
 
-const follow = (page, name) => page.getByRole("link", { name }).first().click().then(() => page.waitForLoadState());
-const sees = (page, text) => page.getByText(text).first().waitFor().then(() => page.waitForLoadState());
 const row = (page, text) => page.locator(".letters a", { hasText: text });
 const png = "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==";
 
@@ -44,22 +42,6 @@ Content-Transfer-Encoding: base64
 
 ${png}
 --b--`;
-
-async function logIn(context, name) {
-  const page = await context.newPage();
-  page.on("dialog", (d) => (d.type() === "beforeunload" ? d.accept() : assert.fail("a script of a stranger ran")));
-  await page.goto(`${places.url}/mail`);
-  await page.fill("#name", name);
-  await page.fill("#password", password);
-  await page.keyboard.press("Enter");
-  await page.waitForURL(`${places.url}/mail`);
-  return page;
-}
-
-async function downloaded(page, click) {
-  const [download] = await Promise.all([page.waitForEvent("download"), click()]);
-  return fs.readFileSync(await download.path(), "utf8");
-}
 
 async function readHostileMail(page) {
   const spied = [];
@@ -199,8 +181,8 @@ run(async (fresh) => {
   await machine("kill", "attic");
   const context = await fresh();
   await context.clock.install();
-  const bob = await logIn(context, "bob");
-  const ada = await logIn(await fresh({ javaScriptEnabled: false }), "ada");
+  const bob = await logIn(context, "bob", "/mail");
+  const ada = await logIn(await fresh({ javaScriptEnabled: false }), "ada", "/mail");
   assert.equal(await row(bob, "").count(), 2, "conversations");
   await look(bob, "mail-inbox");
   await readHostileMail(bob);

@@ -158,7 +158,7 @@ func (s *Server) eraseBucket(r *http.Request) (any, error) {
 		return nil, err
 	}
 	if !store.IsServiceBucket(b.Name) {
-		return nil, invalid("this bucket is no mailbox: empty it with an S3 client, and then delete it")
+		return nil, invalid("this bucket holds no mail or calendars: empty it with an S3 client, and then delete it")
 	}
 	return nil, s.o.Store.EraseBucket(r.Context(), b)
 }

@@ -170,7 +170,7 @@ func unanswered(c *call, s *shelf, today time.Time) (open []calendar.Occurrence,
 func (p *letterPage) Invitation() bool {
 	data, _ := calendar.InMail(p.parts[0]) // what cannot be read is not offered
 	event, err := ical.ParseObject(data)
-	return err == nil && !slices.Contains([]string{"REPLY", "CANCEL"}, ical.Value(event.Calendar, "METHOD"))
+	return err == nil && ical.Value(event.Calendar, "METHOD") != "REPLY"
 }
 
 func adoptInvitation(c *call, d *desk) error {

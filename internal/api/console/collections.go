@@ -384,6 +384,7 @@ func (c *call) explainCalendars(err error) (status int, text string) {
 		}},
 		{refused, say("cal.changed"), []error{calendar.ErrPrecondition}},
 		{refused, say("cal.locked"), []error{calendar.ErrLocked}},
+		{refused, say("cal.rule"), []error{calendar.ErrRule}},
 		{refused, say("cal.booked"), []error{calendar.ErrBooked}},
 		{refused, say("cal.endless"), []error{calendar.ErrEndless}},
 		{refused, say("cal.still-shared"), []error{calendar.ErrShared}},

@@ -1,0 +1,184 @@
+// What two members do with their calendars and contacts, on a cluster of real nodes.
+"use strict";
+
+const assert = require("node:assert/strict");
+const { downloaded, follow, logIn, look, machine, places, press, run, sees } = require("./look.js");
+
+const month = `${new Date().getFullYear() + (new Date().getMonth() < 6 ? 0 : 1)}-${new Date().getMonth() < 6 ? 10 : "03"}`;
+const day = (page, n) => page.locator(`[data-day="${month}-${n}"]`);
+const visit = (page, path) => page.goto(places.url + path);
+const show = (page, view) => visit(page, `/calendar?view=${view}&day=${month}-15`);
+const file = (name, text) => ({ name, mimeType: `text/${name.endsWith("ics") ? "calendar" : "vcard"}`, buffer: Buffer.from(text) });
+const ics = (events) => `BEGIN:VCALENDAR\nVERSION:2.0\n${events.map((e) => `BEGIN:VEVENT\n${e}\nEND:VEVENT\n`).join("")}END:VCALENDAR\n`;
+const date = (n) => month.replace("-", "") + n;
+
+async function send(page, button) {
+  await Promise.all([page.waitForEvent("load"), press(page, button)]);
+}
+
+async function confirm(page, button) {
+  await page.getByRole("button", { name: button, exact: true }).first().click();
+  await Promise.all([page.waitForEvent("load"), page.locator(":popover-open .danger").click()]);
+}
+
+async function plan(page, n, title, more) {
+  await show(page, "month");
+  await day(page, n).locator(".date").click();
+  await page.fill("#title", title);
+  await page.waitForLoadState();
+  await more();
+  await send(page, "Save");
+}
+
+async function groupCalendar(ada, bob, stranger) {
+  await follow(ada, "Calendars and sharing");
+  await ada.fill("#title", "Répétitions");
+  await ada.selectOption("#owner", { label: "The choir" });
+  await send(ada, "Create");
+  await ada.setInputFiles("#file", file("old.ics", ics([
+    `UID:1\nSUMMARY:Tour <b>abroad</b>\nDTSTART;VALUE=DATE:${date(20)}\nDTEND;VALUE=DATE:${date(23)}`,
+    `UID:2\nSUMMARY:Surprise\nCLASS:PRIVATE\nDTSTART:${date(15)}T170000Z\nDURATION:PT2H`,
+    "UID:3\nDTSTART:19700101T000000Z\nRRULE:FREQ=SECONDLY",
+  ])));
+  await send(ada, "Import");
+  await sees(ada, /imported: 2\.\s+Left out.*: 1/);
+  await confirm(ada, "Publish");
+  await look(ada, "calendar-settings");
+  const snippet = await ada.locator("code", { hasText: "iframe" }).textContent();
+  await plan(ada, "01", "Rehearsal", async () => {
+    await ada.fill("[name=time]", "19:30");
+    await ada.selectOption("#repeat", "WEEKLY");
+    await ada.selectOption("#into", { label: "Répétitions" });
+    await ada.fill("#location", "Old school");
+  });
+  assert.match(await day(ada, 29).textContent(), /19:30/, "also when summer time has begun or ended");
+
+  await show(bob, "month");
+  assert.doesNotMatch(await bob.textContent(".days"), /Surprise/);
+  await day(bob, "08").locator(".slot").dragTo(day(bob, "09"));
+  await day(bob, "09").getByText("18:30").waitFor(); // he is in London
+  await show(ada, "month");
+  await day(ada, "09").locator(".slot").click();
+  await follow(ada, "History");
+  await sees(ada, /bob moved “Rehearsal” from \w+ 8 .*19:30–20:30 to \w+ 9 /);
+  await look(ada, "calendar-history");
+  await ada.getByRole("button", { name: "Undo" }).first().click();
+  await sees(ada, /ada moved/);
+
+  const address = snippet.match(/src="(.*?)"/)[1];
+  await stranger.goto(address);
+  await sees(stranger, "Tour <b>abroad</b>");
+  assert.doesNotMatch(await stranger.textContent("main"), /Surprise/);
+  await look(stranger, "calendar-public");
+  await stranger.goto("about:blank");
+  await stranger.setContent(snippet);
+  await stranger.frameLocator("iframe").getByText("Les heures sont celles de Europe/Paris").waitFor();
+}
+
+async function van(ada, bob) {
+  await visit(ada, "/calendar/all");
+  await ada.fill("#title", "The van");
+  await ada.check("[value=room]");
+  await send(ada, "Create");
+  await plan(ada, 15, "Fetch the piano", async () => {
+    await ada.fill("#guests", "bobb");
+    await ada.getByLabel("The van", { exact: true }).check();
+    await send(ada, "Save");
+    await sees(ada, "“bobb” is neither");
+    await ada.fill("#guests", "bob");
+    await look(ada, "calendar-form");
+  });
+  await sees(ada, /^Booked$/);
+  await plan(bob, 15, "Move house", async () => {
+    await bob.fill("[name=time]", "17:30");
+    await bob.getByLabel("The van", { exact: true }).check();
+  });
+  await sees(bob, "Not booked");
+  await show(bob, "week");
+  await bob.setViewportSize({ width: 1280, height: 1200 });
+  await bob.locator(".slot", { hasText: "Move house" }).dragTo(day(bob, 15).locator('[data-hour="10:00"]'));
+  await sees(bob, /^Booked$/);
+  await sees(bob, "10:00–11:00");
+  await visit(bob, "/calendar");
+  await follow(bob, "Fetch the piano");
+  await send(bob, "I will come");
+  await look(bob, "calendar-event");
+  await ada.reload();
+  await sees(ada, /^Comes$/);
+  for (const view of ["month", "week", "list"]) {
+    await show(ada, view);
+    await look(ada, `calendar-${view}`);
+  }
+}
+
+async function secretLink(ada, stranger) {
+  await visit(ada, "/calendar/all");
+  await ada.fill("#for", "Ada's week");
+  await ada.check("[value=personal]");
+  await ada.check("[name=busy]");
+  await send(ada, "Make a link");
+  const link = await ada.textContent("#links code");
+  const fetched = () => stranger.evaluate((url) => fetch(url).then((r) => (r.ok ? r.text() : r.status)), link);
+  assert.deepEqual((await fetched()).match(/SUMMARY.*/g), ["SUMMARY:Busy"]);
+  await ada.reload();
+  await sees(ada, "Last used");
+  await look(ada, "calendar-all");
+  await confirm(ada, "Revoke");
+  assert.equal(await fetched(), 404);
+}
+
+async function contacts(ada, bob) {
+  await visit(ada, "/contacts/settings?in=contacts");
+  await ada.setInputFiles("#file", file("phone.vcf", "BEGIN:VCARD\nVERSION:2.1\nN:Martin;Zoe\nTEL;CELL:0612345678\nEND:VCARD\n"));
+  await send(ada, "Import");
+  await ada.selectOption("#with", "bob");
+  await send(ada, "May change");
+  await visit(ada, "/contacts/card");
+  const typed = { "First name": "Zoé", "Last name": "Martin", "Mail address": "zoe@far.example", Street: "3, rue A; B" };
+  for (const [label, text] of Object.entries(typed)) await ada.getByLabel(label).fill(text);
+  await send(ada, "Save");
+  await look(ada, "contacts");
+  await visit(bob, "/contacts/doubles");
+  await look(bob, "contacts-doubles");
+  await send(bob, "Merge");
+  await sees(bob, "Nobody is there twice");
+  await ada.fill("[name=q]", "zoe 0612 far");
+  await send(ada, "Search");
+  await follow(ada, "Martin");
+  assert.equal(await ada.getByLabel("Street").inputValue(), typed.Street);
+  await look(ada, "contacts-card");
+  await confirm(ada, "Delete");
+  await visit(ada, "/contacts/history?in=contacts");
+  await ada.getByRole("button", { name: "Undo" }).first().click();
+  await sees(ada, "Saved");
+  await visit(ada, "/contacts/settings?in=contacts");
+  assert.match(String(await downloaded(ada, () => press(ada, "Download everything"))), /3\\, rue A\\; B/);
+  await visit(ada, "/account/data");
+  assert.match(String(await downloaded(ada, () => press(ada, "Download"))), /calendar\/personal.ics[^]*contacts.vcf/);
+}
+
+async function byMail(ada) {
+  await visit(ada, "/mail/write");
+  assert.match(await ada.getAttribute("#known option", "value"), /Martin <zoe@far.example>/);
+  await ada.fill("[name=To]", "ada@barn.example");
+  await ada.fill("#subject", "Your ticket");
+  await ada.setInputFiles("#files", file("t.ics", ics([`UID:t\nSUMMARY:Train to Lille\nDTSTART:${date(12)}T080000Z`])));
+  await send(ada, "Send");
+  await visit(ada, "/mail");
+  await follow(ada, "Your ticket");
+  await send(ada, "Note in my calendar");
+  assert.equal(await ada.textContent("h1"), "Train to Lille");
+}
+
+run(async (fresh) => {
+  const ada = await logIn(await fresh({ timezoneId: "Europe/Paris" }), "ada", "/calendar");
+  const bob = await logIn(await fresh({ timezoneId: "Europe/London" }), "bob", "/calendar");
+  const stranger = await (await fresh({ locale: "fr" })).newPage();
+  await Promise.all([sees(ada, "Europe/Paris"), sees(bob, "Europe/London")]);
+  await groupCalendar(ada, bob, stranger);
+  await machine("kill", "attic");
+  await van(ada, bob);
+  await secretLink(ada, stranger);
+  await contacts(ada, bob);
+  await byMail(ada);
+});
