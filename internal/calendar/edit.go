@@ -353,8 +353,8 @@ func (e *Event) Delete(ctx context.Context) error {
 	return e.in.Remove(ctx, e.Name, Conditions{IfMatch: []string{e.ETag}})
 }
 
-// Differing finds an instance that is not in one version of an object as it is in the other; zero: the difference is in
-// the whole.
+// Differing finds an exception of a series that is new, or other than before; zero: there is none, or the whole has
+// moved.
 func Differing(before, after *Object, zone *time.Location) time.Time {
 	was, err := ical.ParseObject(before.Data)
 	is, failure := ical.ParseObject(after.Data)

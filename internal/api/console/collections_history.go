@@ -53,7 +53,8 @@ func (c *call) gist(s *shelf, o *calendar.Object, instance time.Time) (title, wh
 func (c *call) tellChange(s *shelf, change *calendar.Change) string {
 	var instance time.Time
 	if s.Calendars() && change.Before != nil && change.After != nil {
-		instance = calendar.Differing(change.Before, change.After, s.Zone)
+		instance = cmp.Or(calendar.Differing(change.Before, change.After, s.Zone),
+			calendar.Differing(change.After, change.Before, s.Zone))
 	}
 	say := c.language.say
 	by := cmp.Or(change.By, say("history.somebody"))
