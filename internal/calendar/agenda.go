@@ -37,7 +37,9 @@ type Occurrence struct {
 // Agenda lists the first occurrences in a range, in the zone of its beginning. cut says that some are left out.
 func Agenda(ctx context.Context, r Range, calendars ...*Collection) (all []Occurrence, cut bool, err error) {
 	trim := func() {
-		slices.SortStableFunc(all, func(a, b Occurrence) int { return cmp.Or(a.Start.Compare(b.Start), b.End.Compare(a.End)) })
+		slices.SortStableFunc(all, func(a, b Occurrence) int {
+			return cmp.Or(a.Start.Compare(b.Start), b.End.Compare(a.End))
+		})
 		cut, all = cut || len(all) > agendaMax, all[:min(len(all), agendaMax)]
 	}
 	zone := r.From.Location()

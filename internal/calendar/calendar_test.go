@@ -60,7 +60,8 @@ func TestPhonesThatSyncInPagesWhileItChangesEndWithTheSame(t *testing.T) {
 		w.Must(errOf(phones[random.IntN(len(phones))].sync(w, c, 1+random.IntN(3))))
 	}
 	for _, p := range phones {
-		for more, err := true, error(nil); more; w.Must(err) {
+		var err error
+		for more := true; more; w.Must(err) {
 			more, err = p.sync(w, c, 2)
 		}
 		if !maps.Equal(p.has, truth) || p.token != w.Calendar("ada").Token {
@@ -283,7 +284,10 @@ func TestAFeedIsFollowedAndOneThatBreaksDeletesNothing(t *testing.T) {
 	w.Must(err)
 	w.has(w.text(c), "UID:a", "UID:b", "!VALARM")
 	w.fails(c.Remove(ctx, w.objects(c)[0].Name, always), calendar.ErrDenied)
-	for _, text := range []string{strings.ReplaceAll(both, "DTSTAMP:2026", "DTSTAMP:2027"), "<html>", both[:len(both)-99]} {
+	for _, text := range []string{
+		strings.ReplaceAll(both, "DTSTAMP:2026", "DTSTAMP:2027"), "<html>",
+		both[:len(both)-99],
+	} {
 		served.Store(text)
 		w.later(1)
 		w.is(w.as("ada", c).Token, c.Token)

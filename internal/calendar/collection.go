@@ -51,7 +51,7 @@ func (h *Home) describe(a *account, one *head, r Right) *Collection {
 	return c
 }
 
-// generation changes when a client can no longer be told the difference: after a restore, or when she sees other events.
+// generation changes when a client cannot be told the difference: after a restore, or when she sees other events.
 func (c *Collection) generation(a *account) string {
 	b := a.items.Bucket
 	return hashed(c.ID, fmt.Sprint(b.ID, b.Config[store.RestoredDocument], c.Right == Own))[:12]

@@ -105,7 +105,8 @@ func (e *Event) read() Details {
 		return ends || piece == "INTERVAL=1" || strings.HasPrefix(piece, "WKST=") ||
 			piece == weekday && strings.Contains(ical.Value(p, "RRULE"), "WEEKLY")
 	})
-	if d.Repeat = strings.TrimPrefix(strings.Join(rule, ";"), "FREQ="); d.Repeat != "" && !slices.Contains(Repeats, d.Repeat) {
+	d.Repeat = strings.TrimPrefix(strings.Join(rule, ";"), "FREQ=")
+	if d.Repeat != "" && !slices.Contains(Repeats, d.Repeat) {
 		d.Repeat = OtherRule
 	}
 	for _, line := range p.Props["ATTENDEE"] {

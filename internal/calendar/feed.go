@@ -5,8 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
-	"net/http"
 	"net/url"
 	"strings"
 	"time"
@@ -58,20 +56,12 @@ func (s *Service) fetch(ctx context.Context, address string, use func(pieces [][
 		return err
 	}
 	defer s.fetching.Release(1)
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
-	if err != nil {
-		return ErrFeed
-	}
-	r.Header.Set("User-Agent", "Grange")
-	answer, err := (&http.Client{Transport: s.o.Web, Timeout: flushTime}).Do(r)
-	if err != nil {
-		return ErrFeed
-	}
-	defer answer.Body.Close()
-	data, err := io.ReadAll(io.LimitReader(answer.Body, feedMax+1))
+	patience, cancel := context.WithTimeout(ctx, flushTime)
+	defer cancel()
+	data, err := s.o.Fetch(patience, address, feedMax)
 	// A file that broke off would delete the rest.
 	complete := bytes.Contains(bytes.ToUpper(data[max(0, len(data)-1000):]), []byte("END:VCALENDAR"))
-	if err != nil || answer.StatusCode != http.StatusOK || len(data) > feedMax || !complete {
+	if err != nil || !complete {
 		return ErrFeed
 	}
 	return s.split(ctx, Calendar, data, use)

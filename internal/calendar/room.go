@@ -122,7 +122,8 @@ func (t *step) clashes(ctx context.Context, h *head, name string, o *ical.Object
 	if len(wanted) == 0 {
 		return found, nil
 	}
-	whole := Range{wanted[0].Start, slices.MaxFunc(wanted, func(a, b ical.Instance) int { return a.End.Compare(b.End) }).End}
+	last := slices.MaxFunc(wanted, func(a, b ical.Instance) int { return a.End.Compare(b.End) })
+	whole := Range{wanted[0].Start, last.End}
 	if whole.To.After(whole.From.AddDate(bookingYears, 0, 0)) {
 		return nil, ErrEndless
 	}

@@ -73,8 +73,8 @@ func (t *step) schedule(ctx context.Context, h *head, old *entry, d *draft, cond
 }
 
 // besideTwin looks for the same event in another calendar. Programs move one by writing a copy and deleting the first,
-// of which nobody should hear; and who may write in one calendar has no say over a meeting in another. It tells what the
-// change is to be compared with.
+// of which nobody should hear; and who may write in one calendar has no say over a meeting in another. It tells what
+// the change is to be compared with.
 func (t *step) besideTwin(
 	ctx context.Context, h *head, old *entry, was, is *ical.Object,
 ) (_ *ical.Object, silent bool, err error) {

@@ -74,7 +74,10 @@ func (w *world) mailed(to *mtatest.Server) (all []string) {
 func TestAnInvitationAndItsAnswersNeedNoMail(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	w.Person("eve")
-	lines := []string{at(1, 9, 10), "RRULE:FREQ=DAILY;COUNT=3", byAda, withBob, "ATTENDEE:mailto:eve@people.invalid", alarm}
+	lines := []string{
+		at(1, 9, 10), "RRULE:FREQ=DAILY;COUNT=3", byAda, withBob, "ATTENDEE:mailto:eve@people.invalid",
+		alarm,
+	}
 	first := w.put(w.Calendar("ada"), "a", lines...)
 	w.has(w.text(w.Calendar("bob")), "UID:a", "!VALARM", "!SCHEDULE-")
 	w.has(string(w.objects(w.open("bob", calendar.Inbox, calendar.InboxName))[0].Data), "METHOD:REQUEST")
@@ -109,7 +112,8 @@ func TestAnInvitationAndItsAnswersNeedNoMail(t *testing.T) {
 func TestNobodyInvitesInAnothersNameOrTakesOverHerMeeting(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	eve := w.Person("eve")
-	w.Must(errOf(w.People.Update(ctx, people.Actor{Person: eve.ID}, eve.ID, people.PersonUpdate{Email: new("zoe@far.test")})))
+	w.Must(errOf(w.People.Update(ctx, people.Actor{Person: eve.ID}, eve.ID,
+		people.PersonUpdate{Email: new("zoe@far.test")})))
 	w.put(w.Calendar("bob"), "a", at(1, 9, 10), byBob, withAda, withZoe)
 	w.is(w.agenda(w.Calendar("eve")), "[]")
 	w.has(w.text(w.Calendar("bob")), "SCHEDULE-STATUS=5.2:mailto:zoe")
@@ -160,7 +164,8 @@ func TestSpammersGetNoPlaceInTheCalendarAndNoAnswer(t *testing.T) {
 	far := w.Internet.Server("far.test")
 	book := w.open("ada", calendar.AddressBook, calendar.FirstAddressBook)
 	w.Must(errOf(book.Put(ctx, "z", card("z", "FN:Zoe", "EMAIL:Zoe@far.test", "EMAIL:zoe@work.test"), always)))
-	spam := event("spam", at(1, 9, 10), "ORGANIZER:mailto:spam@far.test", "ATTENDEE;PARTSTAT=ACCEPTED:mailto:ada@example.org")
+	spam := event("spam", at(1, 9, 10), "ORGANIZER:mailto:spam@far.test",
+		"ATTENDEE;PARTSTAT=ACCEPTED:mailto:ada@example.org")
 	w.mailIn(far, "spam@far.test", "REQUEST", spam)
 	w.mailIn(far, "zoe@work.test", "REQUEST", event("forged", at(1, 9, 10), "ORGANIZER:mailto:zoe@work.test", withAda))
 	w.is(w.agenda(w.Calendar("ada")), "[]")
@@ -216,7 +221,8 @@ func TestTheVanIsNeverBookedTwice(t *testing.T) {
 	w.Pass(time.Hour)
 	w.Must(w.Calendars.Resend(t.Context()))
 	both := w.text(w.Calendar("ada"), w.Calendar("bob"))
-	w.is([]int{strings.Count(both, "ACCEPTED"), strings.Count(both, "DECLINED"), len(w.agenda(w.as("ada", van)))}, "[3 21 3]")
+	w.is([]int{strings.Count(both, "ACCEPTED"), strings.Count(both, "DECLINED"), len(w.agenda(w.as("ada", van)))},
+		"[3 21 3]")
 }
 
 func TestABookingFollowsItsMeeting(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net/http"
 	"sync"
 	"time"
 
@@ -26,8 +25,8 @@ type Options struct {
 	People  *people.People
 	// MTA sends invitations to people outside. Default: they get none.
 	MTA *mta.MTA
-	// Web fetches what people subscribe to. It must not reach into the homes' networks.
-	Web http.RoundTripper
+	// Fetch reads what people subscribe to, up to a limit in bytes. It must not reach into the homes' networks.
+	Fetch func(ctx context.Context, url string, limit int64) ([]byte, error)
 	// Language finds one by its code. Default: all is English.
 	Language func(code string) (phrase.Language, bool)
 	// Changed is told the ID of a collection that this node has changed, or for which an invitation waits, and that of

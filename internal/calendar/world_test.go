@@ -34,7 +34,10 @@ var (
 	event  = calendartest.Event
 	always = calendar.Conditions{}
 	// june is far enough ahead that invitations for it are worth a mail.
-	june = calendar.Range{From: time.Date(2090, 6, 1, 0, 0, 0, 0, time.UTC), To: time.Date(2090, 7, 1, 0, 0, 0, 0, time.UTC)}
+	june = calendar.Range{
+		From: time.Date(2090, 6, 1, 0, 0, 0, 0, time.UTC),
+		To:   time.Date(2090, 7, 1, 0, 0, 0, 0, time.UTC),
+	}
 )
 
 // at is the lines for some hours of a day in june.

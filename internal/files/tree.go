@@ -160,7 +160,8 @@ func (t *Tree) List(ctx context.Context, folder, after string) (Page, error) {
 	page.Entries = slices.DeleteFunc(page.Entries, func(e Entry) bool { return e.Path == folder })
 	slices.SortStableFunc(page.Entries, func(a, b Entry) int {
 		return cmp.Or(
-			cmp.Compare(strings.Count(b.Path, "/"), strings.Count(a.Path, "/")), cmp.Compare(phrase.Fold(a.Path), phrase.Fold(b.Path)),
+			cmp.Compare(strings.Count(b.Path, "/"), strings.Count(a.Path, "/")),
+			cmp.Compare(phrase.Fold(a.Path), phrase.Fold(b.Path)),
 		)
 	})
 	return page, err

@@ -12,7 +12,7 @@ import (
 // openCalendars makes what DAV, the console and mail share. It costs nothing until a calendar is used.
 func (n *node) openCalendars(internet *outbound.Network) {
 	n.calendars = calendar.New(calendar.Options{
-		Store: n.store, Catalog: n.catalog, People: n.people, MTA: n.mta, Web: internet.Web(), Language: console.Language,
+		Store: n.store, Catalog: n.catalog, People: n.people, MTA: n.mta, Fetch: internet.Fetch, Language: console.Language,
 		Now: n.clocks.agreed, Logger: n.log, Changed: func(_, collection string) { n.push.Changed(collection) },
 	})
 	n.openPush(internet)

@@ -70,7 +70,7 @@ async function groupCalendar(ada, bob, stranger) {
   await sees(stranger, "Tour <b>abroad</b>");
   assert.doesNotMatch(await stranger.textContent("main"), /Surprise/);
   await look(stranger, "calendar-public");
-  await stranger.goto("about:blank");
+  await stranger.goto(`${places.control}/another-site`);
   await stranger.setContent(snippet);
   await stranger.frameLocator("iframe").getByText("Les heures sont celles de Europe/Paris").waitFor();
 }

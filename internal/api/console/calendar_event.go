@@ -212,11 +212,13 @@ func (p *eventPage) asForm() url.Values {
 }
 
 func saveEvent(c *call, p *eventPage) error {
+	guests := strings.Fields(strings.NewReplacer(",", " ", ";", " ").Replace(c.field("guests")))
 	p.ETag, p.Details = c.field("etag"), calendar.Details{
-		Title: c.field("title"), Location: c.field("location"), Description: strings.ReplaceAll(c.field("description"), "\r", ""),
-		Start: p.timeOf(c.field("day"), c.field("time")), End: p.timeOf(c.field("end-day"), c.field("end-time")),
+		Title: c.field("title"), Location: c.field("location"),
+		Description: strings.ReplaceAll(c.field("description"), "\r", ""),
+		Start:       p.timeOf(c.field("day"), c.field("time")), End: p.timeOf(c.field("end-day"), c.field("end-time")),
 		AllDay: c.field("all-day") != "", Private: c.field("private") != "", Repeat: c.field("repeat"),
-		Guests: append(strings.Fields(strings.NewReplacer(",", " ", ";", " ").Replace(c.field("guests"))), c.r.PostForm["room"]...),
+		Guests: append(guests, c.r.PostForm["room"]...),
 	}
 	if p.AllDay {
 		p.Start, p.End = p.dayOf(c.field("day")), calendar.AddDays(p.dayOf(c.field("end-day")), 1)
@@ -260,7 +262,8 @@ func moveEvent(c *call, p *eventPage) error {
 		return errForm
 	}
 	p.ETag, p.Start, p.End = c.field("etag"), start, end
-	return p.afterChange(c, p.URL("", "view", c.param("view"), "day", c.param("day"), "only", c.param("only")), p.Save(c.ctx))
+	back := p.URL("", "view", c.param("view"), "day", c.param("day"), "only", c.param("only"))
+	return p.afterChange(c, back, p.Save(c.ctx))
 }
 
 func answerEvent(c *call, p *eventPage) error {

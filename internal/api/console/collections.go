@@ -183,7 +183,9 @@ func showCollections(c *call, s *shelf) error {
 
 // slug makes a name for addresses of a title.
 func slug(title string) string {
-	words := strings.FieldsFunc(phrase.Fold(title), func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') })
+	words := strings.FieldsFunc(phrase.Fold(title), func(r rune) bool {
+		return (r < 'a' || r > 'z') && (r < '0' || r > '9')
+	})
 	return cmp.Or(fmt.Sprintf("%.30s", strings.Join(words, "-")), calendar.NewID()[:8])
 }
 

@@ -157,7 +157,9 @@ func showCard(c *call, p *cardPage) (err error) {
 		if p.Members, err = calendar.Contacts(c.ctx, "", p.In); err != nil {
 			return err
 		}
-		p.Members = slices.DeleteFunc(p.Members, func(one *calendar.Contact) bool { return !slices.Contains(members, one.UID) })
+		p.Members = slices.DeleteFunc(p.Members, func(one *calendar.Contact) bool {
+			return !slices.Contains(members, one.UID)
+		})
 	}
 	if c.field("etag") != p.ETag { // her fields are those of another version
 		c.r.PostForm = nil
@@ -181,7 +183,9 @@ func saveCard(c *call, p *cardPage) error {
 		p.card.SetValue("FN", strings.TrimSpace(vcard.Part(n, 1)+" "+vcard.Part(n, 0)))
 	}
 	for field, all := range p.card {
-		p.card[field] = slices.DeleteFunc(all, func(f *vcard.Field) bool { return field != "N" && strings.Trim(f.Value, ";") == "" })
+		p.card[field] = slices.DeleteFunc(all, func(f *vcard.Field) bool {
+			return field != "N" && strings.Trim(f.Value, ";") == ""
+		})
 	}
 	if p.Title() == "" {
 		return sentence("card.empty")

@@ -35,7 +35,7 @@ func New(t testing.TB, options ...func(*calendar.Options)) *World {
 		}
 	})
 	w.o = calendar.Options{
-		Store: w.Store, Catalog: w.Catalog, People: w.People, MTA: w.MTA, Web: w.Internet.Network.Web(), Now: w.Now,
+		Store: w.Store, Catalog: w.Catalog, People: w.People, MTA: w.MTA, Fetch: w.Internet.Network.Fetch, Now: w.Now,
 		Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
 	}
 	for _, change := range options {

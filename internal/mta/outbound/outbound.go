@@ -9,6 +9,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -244,6 +245,24 @@ func (n *Network) Web() http.RoundTripper {
 			return n.DialHost(ctx, host, uint16(port))
 		},
 	}
+}
+
+// Fetch reads a document of at most so many bytes from such a web server.
+func (n *Network) Fetch(ctx context.Context, url string, limit int64) ([]byte, error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
+	}
+	r.Header.Set("User-Agent", "Grange")
+	answer, err := (&http.Client{Transport: n.Web()}).Do(r)
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("outbound: the web server answers %d", answer.StatusCode)
+	}
+	return io.ReadAll(http.MaxBytesReader(nil, answer.Body, limit))
 }
 
 // DialHost connects to a host that a stranger or a member has named, at the same addresses as mail may go to.
