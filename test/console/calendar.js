@@ -36,7 +36,7 @@ async function groupCalendar(ada, bob, stranger) {
   await ada.selectOption("#owner", { label: "The choir" });
   await send(ada, "Create");
   await ada.setInputFiles("#file", file("old.ics", ics([
-    `UID:1\nSUMMARY:Tour <b>abroad</b>\nDTSTART;VALUE=DATE:${date(20)}\nDTEND;VALUE=DATE:${date(23)}`,
+    `UID:1\nSUMMARY:Tour\nLOCATION:<b>abroad</b>\nDTSTART;VALUE=DATE:${date(20)}\nDTEND;VALUE=DATE:${date(23)}`,
     `UID:2\nSUMMARY:Surprise\nCLASS:PRIVATE\nDTSTART:${date(15)}T170000Z\nDURATION:PT2H`,
     "UID:3\nDTSTART:19700101T000000Z\nRRULE:FREQ=SECONDLY",
   ])));
@@ -67,7 +67,7 @@ async function groupCalendar(ada, bob, stranger) {
 
   const address = snippet.match(/src="(.*?)"/)[1];
   await stranger.goto(address);
-  await sees(stranger, "Tour <b>abroad</b>");
+  await sees(stranger, "<b>abroad</b>");
   assert.doesNotMatch(await stranger.textContent("main"), /Surprise/);
   await look(stranger, "calendar-public");
   await stranger.goto(`${places.control}/another-site`);

@@ -17,7 +17,7 @@ for (const slot of all(".slot")) slot.style.setProperty("--color", slot.querySel
 // On a wide screen, the days of a week have hours.
 const week = document.querySelector(".as-week");
 const firstHour = Math.min(7, ...all("[data-from]").map((slot) => Math.floor(slot.dataset.from / 60)));
-if (week && matchMedia("(min-width: 52rem)").matches) {
+if (week) {
   week.classList.add("timed");
   for (const day of week.children) {
     const hours = Object.assign(document.createElement("div"), { className: "hours" });
@@ -42,10 +42,8 @@ function arranged(slots) {
     return { slot, from, to, lane, lanes };
   });
   for (const { slot, from, to, lane, lanes } of placed) {
-    Object.assign(slot.style, {
-      top: `calc(var(--hour) * ${from / 60 - firstHour})`, height: `calc(var(--hour) * ${(to - from) / 60})`,
-      left: `${(100 * lane) / lanes.length}%`, width: `${100 / lanes.length}%`,
-    });
+    const place = { from: from / 60 - firstHour, length: (to - from) / 60, lane, lanes: lanes.length };
+    for (const [name, value] of Object.entries(place)) slot.style.setProperty(`--${name}`, value);
   }
   return slots;
 }
@@ -69,7 +67,7 @@ for (const day of all("[data-day]")) {
     e.preventDefault();
     const form = document.getElementById("move");
     const box = e.target.closest(".hours")?.getBoundingClientRect();
-    if (box && dragged.dataset.from) {
+    if (box && getComputedStyle(dragged).position === "absolute") {
       const hour = firstHour + ((e.clientY - grip - box.top) / box.height) * (24 - firstHour);
       form.time.value = clock(Math.min(95, Math.max(0, Math.round(hour * 4))) * 15);
     }
