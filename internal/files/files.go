@@ -84,6 +84,8 @@ type Request struct {
 	Address string         // of the client
 	Facts   policy.Context // nil: policies are told none
 	Tokens  []string       // of the locks that it says it holds
+	// Drive says that names come from a file system, and may have control characters: macOS has files called "Icon\r".
+	Drive bool
 }
 
 // Owner is a person, or a group that she looks after, with its buckets.
@@ -187,7 +189,7 @@ func (f *Files) Open(ctx context.Context, p *people.Person, bucket string, r Req
 	}
 	t := &Tree{
 		Bucket: b, files: f, store: request, who: p.Principal(b.Account), rules: access.NewRules(&f.documents, b),
-		facts: r.Facts,
+		facts: r.Facts, drive: r.Drive,
 	}
 	if err := t.hold(ctx, r.Tokens); err != nil {
 		t.Close()

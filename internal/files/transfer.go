@@ -116,7 +116,7 @@ func (t *Tree) transferFile(ctx context.Context, x *Transfer, from string) error
 	if x.Replace != nil {
 		c = object.Condition{}
 	}
-	err := x.Into.mayWrite(to)
+	err := x.Into.May(access.PutObject, to)
 	if err == nil && x.Move {
 		err = t.May(access.DeleteObject, from)
 	}

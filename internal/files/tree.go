@@ -41,6 +41,7 @@ type Tree struct {
 	taken  int64    // of Files.archives
 	locks  []Lock   // nil: not read yet
 	tokens []string // of those that the request holds
+	drive  bool     // as in Request
 }
 
 // Close ends the request.

@@ -65,7 +65,8 @@ func Changed(v *object.Version) time.Time {
 // mayWrite tells why nothing new can come to a path.
 func (t *Tree) mayWrite(path string) error {
 	name := strings.TrimSuffix(path, "/")
-	if name == "." || !fs.ValidPath(name) || strings.ContainsFunc(name, unicode.IsControl) {
+	refused := func(r rune) bool { return r == 0 || !t.drive && unicode.IsControl(r) }
+	if name == "." || !fs.ValidPath(name) || strings.ContainsFunc(name, refused) {
 		return ErrPath
 	}
 	return t.May(access.PutObject, path)

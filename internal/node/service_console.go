@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -97,10 +96,14 @@ func (n *node) programs() map[people.Purpose][]console.Setting {
 	if n.c.HasMail() {
 		all[people.ForMail] = n.mailProgram()
 	}
-	if d := n.membersDevices(); d.DAV != "" || d.SFTPHost != "" {
+	switch d, user := n.membersDevices(), (console.Setting{Field: console.FieldUser, Value: "{name}"}); {
+	case d.DAV != "":
 		all[people.ForFiles] = []console.Setting{
-			{Field: console.FieldAddress, Value: cmp.Or(d.DAV, "sftp://"+net.JoinHostPort(d.SFTPHost, d.SFTPPort)) + "/"},
-			{Field: console.FieldUser, Value: "{name}"},
+			{Field: console.FieldAddress, Value: d.DAV + "/"}, {Field: console.FieldFiles, Value: d.DAV + "/files/"}, user,
+		}
+	case d.SFTPHost != "":
+		all[people.ForFiles] = []console.Setting{
+			{Field: console.FieldFiles, Value: "sftp://" + net.JoinHostPort(d.SFTPHost, d.SFTPPort)}, user,
 		}
 	}
 	if n.c.LDAPListen != config.Off || n.c.LDAPTLSListen != config.Off {

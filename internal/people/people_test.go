@@ -246,8 +246,15 @@ func TestCodesOfTheSecondFactorHoldOnce(t *testing.T) {
 	}
 	_, err = w.SetTOTP(t.Context(), operator, w.ada.ID, setup.Secret, "000000")
 	w.refused("a wrong code at the start", err, people.CodeWrong)
+	byPassword := &people.Program{Person: w.ada}
+	if err := w.Holds(t.Context(), byPassword); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := w.SetTOTP(t.Context(), operator, w.ada.ID, setup.Secret, code()); err != nil {
 		t.Fatal(err)
+	}
+	if w.Holds(t.Context(), byPassword) == nil {
+		t.Error("a program goes on with the password alone")
 	}
 	pending := func() *people.Session {
 		t.Helper()

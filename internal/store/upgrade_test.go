@@ -7,6 +7,9 @@ import (
 	"grange/internal/catalog"
 	"grange/internal/format"
 	"grange/internal/id"
+	"grange/internal/index"
+	"grange/internal/index/engine"
+	"grange/internal/index/object"
 	memkv "grange/internal/kv/mem"
 	"grange/internal/raftgroup"
 	"grange/internal/raftgroup/grouptest"
@@ -38,5 +41,11 @@ func TestIndexGroupGetsNoCommandThatAnOldProgramDoesNotKnow(t *testing.T) {
 	}
 	if err := s.RequireLayout(t.Context(), 1); err != nil {
 		t.Errorf("after it: %v", err)
+	}
+	if _, needs := index.EncodeFrom(engine.Origin{}, 0, object.LockFile{}); upgrading.Allow(t.Context(), needs) == nil {
+		t.Error("a file can be locked beside programs that would ignore that")
+	}
+	if locks, err := s.FileLocks(t.Context(), &catalog.Bucket{}); locks != nil || err != nil { // no group is asked
+		t.Errorf("locks: %v, %v", locks, err)
 	}
 }

@@ -25,7 +25,7 @@ const carolPassword = "river raid 1982"
 
 func startDrive(t *testing.T) *drive {
 	d := &drive{dav: freeAddress(t), sftp: freeAddress(t), web: freeAddress(t), console: freeAddress(t)}
-	d.server = start(t,
+	d.server = start(t, with("--dav-domain", "dav.test"),
 		with("--dav-listen", d.dav, "--sftp-listen", d.sftp, "--web-listen", d.web, "--console-listen", d.console))
 	file := filepath.Join(t.TempDir(), "password")
 	writeFile(t, file, []byte(carolPassword))
@@ -48,6 +48,7 @@ func (d *drive) holds(want string) {
 func TestLitmusFindsNoFault(t *testing.T) {
 	t.Parallel()
 	d := startDrive(t)
+	mustContain(t, d.page(d.web, "dav.test", "/files/"), "401 Please give your name") // at the front door
 	litmus := d.client("litmus", "-k", d.address(), "carol", carolPassword)
 	litmus.Dir = t.TempDir()
 	out := mustRun(t, litmus)
@@ -154,6 +155,12 @@ func TestSiteIsPublishedByOpenSSH(t *testing.T) {
 	writeFile(t, site+"/news/index.html", []byte("News"))
 	writeFile(t, site+"/film", film[:1<<20])
 	must(t, os.Chtimes(site+"/news/index.html", then, then))
+	for range 300 { // strangers who announce a long packet, and never send it, keep nobody out
+		stranger, err := dial(t, d.sftp)
+		must(t, err)
+		defer stranger.Close()
+		fmt.Fprint(stranger, "SSH-2.0-x\r\n\x00\x03\xff\xfc\x04")
+	}
 	sftp("put -pr %s/* .\nmkdir old\nrmdir old\ndf\nls -l", site)
 	d.kill()
 	d.start()
@@ -180,7 +187,8 @@ func TestSuitesOfRclonePass(t *testing.T) {
 	withoutNetwork(t, func() {
 		d, dir := startDrive(t), t.TempDir()
 		must(t, os.MkdirAll(dir+"/fstest/testserver/init.d", 0o700)) // where they look for servers to start
-		account := "user = carol\npass = " + d.run("rclone", "obscure", carolPassword)
+		// Names are keys of S3, too, and so in UTF-8. rclone is told to escape other bytes, as it does for S3.
+		account := "encoding = Slash,Dot,InvalidUtf8\nuser = carol\npass = " + d.run("rclone", "obscure", carolPassword)
 		writeFile(t, dir+"/config", []byte("[webdav]\ntype = webdav\nvendor = rclone\nurl = http://"+d.dav+"/files/\n"+
 			account+"[sftp]\ntype = sftp\nhost = 127.0.0.1\nport = "+d.port()+"\n"+account))
 		for _, backend := range []string{"webdav", "sftp"} {

@@ -18,7 +18,7 @@ async function devices(page) {
   await page.getByRole("link", { name: "Make a password" }).click();
   await page.fill("#name", "Laptop");
   await page.press("#name", "Enter");
-  const headers = { Authorization: `Basic ${btoa(`me:${await page.locator("code").nth(2).textContent()}`)}` };
+  const headers = { Authorization: `Basic ${btoa(`me:${await page.locator("code").nth(3).textContent()}`)}` };
   const send = async (method, body) => (await fetch(`${address}first/README.md`, { method, headers, body })).status;
   assert.equal(await send("LOCK", '<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope></lockinfo>'), 200);
   assert.equal(await send("PUT", "new"), 423);
@@ -29,6 +29,11 @@ async function devices(page) {
   await page.getByRole("dialog").getByRole("button", { name: "Unlock" }).click();
   await page.getByText("It is unlocked.").waitFor();
   assert.equal(await send("PUT", "new"), 204);
+  await open("/devices");
+  await page.getByText("Français").click();
+  await page.getByRole("heading", { name: "Connecter vos appareils" }).waitFor();
+  await page.getByText("Windows", { exact: true }).click();
+  await look(page, "devices-fr");
 }
 
 run(async (fresh) => {

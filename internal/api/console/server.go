@@ -73,6 +73,7 @@ type Field string
 // The fields.
 const (
 	FieldAddress  Field = "address"  // a URL
+	FieldFiles    Field = "files"    // a URL for a file manager
 	FieldIncoming Field = "incoming" // a server for mail, with its port
 	FieldOutgoing Field = "outgoing"
 	FieldUser     Field = "user"

@@ -109,7 +109,7 @@ func (s *session) open(ctx context.Context, name string) (*files.Tree, error) {
 	}
 	bucket, _ := cut(name)
 	return s.server.o.Files.Open(ctx, p, bucket, files.Request{
-		ID: exchange.NewID(), Address: s.client.String(), Facts: s.conn,
+		ID: exchange.NewID(), Address: s.client.String(), Facts: s.conn, Drive: true,
 	})
 }
 

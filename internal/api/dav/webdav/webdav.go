@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"net/http"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -42,7 +43,7 @@ func Mount(f *files.Files, region string) dav.Mount {
 		},
 		Serve: func(ctx context.Context, q *dav.Request) error {
 			c := &call{Request: q, files: f, how: files.Request{
-				ID: q.ID, Address: q.Client.String(),
+				ID: q.ID, Address: q.Client.String(), Drive: true,
 				Facts: &exchange.Origin{Request: q.Request, Signed: &sigv4.Result{Anonymous: true}, Region: region},
 			}}
 			defer func() {
@@ -115,6 +116,9 @@ func (c *call) serve(ctx context.Context) (err error) {
 // find looks up the path of a URL. It is files.ErrNotFound outside of the person's buckets.
 func (c *call) find(ctx context.Context, urlPath string) (r *resource, err error) {
 	below, ok := strings.CutPrefix(strings.TrimSuffix(urlPath, "/"), Prefix)
+	if !utf8.ValidString(below) {
+		return nil, dav.Refuse(http.StatusBadRequest, "Names must be in UTF-8.")
+	}
 	if !ok || !fs.ValidPath(below) {
 		return nil, files.ErrNotFound
 	}
@@ -155,8 +159,10 @@ func (c *call) open(ctx context.Context, bucket string) (*files.Tree, error) {
 	return t, err
 }
 
-func (c *call) isFinder() bool   { return strings.HasPrefix(c.UserAgent(), "WebDAVFS/") }
-func (c *call) isExplorer() bool { return strings.HasPrefix(c.UserAgent(), "Microsoft-WebDAV-MiniRedir/") }
+func (c *call) isFinder() bool { return strings.HasPrefix(c.UserAgent(), "WebDAVFS/") }
+func (c *call) isExplorer() bool {
+	return strings.HasPrefix(c.UserAgent(), "Microsoft-WebDAV-MiniRedir/")
+}
 
 // composed is the path that Finder means. It sends "é" as "e" and an accent, however the name was listed. All other
 // systems write one character, so that is taken unless the name exists as Finder sends it.

@@ -104,7 +104,9 @@ func (m meanwhile) Read([]byte) (int, error) {
 
 func to(path string) string { return "Destination: http://dav.test" + dav.Escape(Prefix+path) }
 
-func asking(props string) string { return `<propfind xmlns="DAV:"><prop>` + props + `</prop></propfind>` }
+func asking(props string) string {
+	return `<propfind xmlns="DAV:"><prop>` + props + `</prop></propfind>`
+}
 
 func setting(props string) string {
 	return `<D:propertyupdate xmlns:D="DAV:" xmlns:Z="urn:schemas-microsoft-com:"><D:set><D:prop>` + props +
@@ -129,7 +131,8 @@ func TestFinderCopiesAFile(t *testing.T) {
 	c.stream(204, "PUT "+file, chunked("noir"), holding, "X-Expected-Entity-Length: 4")
 	c.do(400, "PUT "+file, "", holding, "X-Expected-Entity-Length: 4") // a proxy has dropped the body
 	c.do(204, "UNLOCK "+file, "", ending)
-	c.Stores("été/= été/café=noir")
+	c.do(201, "PUT adas/Icon\r", "")
+	c.Stores("Icon\r= été/= été/café=noir")
 }
 
 func TestExplorerCopiesAFileWithItsDate(t *testing.T) {
