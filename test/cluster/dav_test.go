@@ -141,6 +141,7 @@ func TestCalendarsContactsAndFilesWhileHomesFail(t *testing.T) {
 	defer cancel()
 	t.Run("nothing is lost or doubled", func(t *testing.T) { syncWhileNodesDie(ctx, t, f) })
 	t.Run("the van is never booked twice", func(t *testing.T) { bookAcrossCuts(ctx, t, f) })
+	t.Run("a lock outlives its node", func(t *testing.T) { lockAcrossNodes(ctx, t, f) })
 }
 
 // davWriter adds to one collection, and deletes every third entry again. A second device follows it.

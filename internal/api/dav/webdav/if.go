@@ -34,7 +34,8 @@ func parseIf(header string) (lists []list, err error) {
 		inside, not bool
 	)
 	for rest := strings.TrimSpace(header); rest != ""; rest = strings.TrimSpace(rest) {
-		ok, text := true, ""
+		var text string
+		ok := true
 		switch first := rest[0]; {
 		case !inside && first == '<':
 			next.about, rest, ok = strings.Cut(rest[1:], ">")
