@@ -59,7 +59,7 @@ type Request struct {
 	// Held is the object that is there; nil when there is none, or when Rules.NeedsObject says that it does not matter.
 	Held *Object
 	// Person is the id of whom it is about; "": nobody. Managers are the ids of those who look after the group that it is
-	// about.
+	// about, or who hold an office for the action.
 	Person   string
 	Managers []string
 	// Upload is the multipart upload that the action is about; nil: none, or it does not matter.
@@ -139,7 +139,7 @@ func Decide(r Request) Decision {
 		return either(person != nil, ReasonMember, ReasonNobody)
 	case n == toBeThePerson:
 		return either(person != nil && person.ID != "" && person.ID == r.Person, ReasonOneself, ReasonSomebodyElse)
-	case n == toLookAfter:
+	case n == toLookAfter || n == toHoldOffice:
 		return either(person != nil && slices.Contains(r.Managers, person.ID), ReasonManager, ReasonNoManager)
 	case administrator:
 		return no(ReasonAdminOnly)

@@ -148,3 +148,12 @@ const (
 	PeopleChangePerson Action = "people:ChangePerson"
 	PeopleManage       Action = "people:Manage"
 )
+
+// What the officers of the association do. To preside is to hold votes and assemblies.
+const (
+	AssociationReadRegister Action = "association:ReadRegister"
+	AssociationKeepRegister Action = "association:KeepRegister"
+	AssociationReadBooks    Action = "association:ReadBooks"
+	AssociationKeepBooks    Action = "association:KeepBooks"
+	AssociationPreside      Action = "association:Preside"
+)

@@ -15,6 +15,7 @@ const (
 	toWrite
 	toOwn
 	website
+	toHoldOffice  // to administer is not enough
 	toBelong      // anybody who has logged in
 	toBeThePerson // or to administer
 	toLookAfter   // a group, or to administer
@@ -143,4 +144,10 @@ var needs = map[Action]need{
 	PeopleReadPerson:   toBeThePerson,
 	PeopleChangePerson: toBeThePerson,
 	PeopleManage:       toAdminister,
+
+	AssociationReadRegister: toHoldOffice,
+	AssociationKeepRegister: toHoldOffice,
+	AssociationReadBooks:    toHoldOffice,
+	AssociationKeepBooks:    toHoldOffice,
+	AssociationPreside:      toHoldOffice,
 }

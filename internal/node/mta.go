@@ -41,6 +41,7 @@ func (n *node) openMTA(context.Context) error {
 		o.Scanners = append(o.Scanners, scan.Rspamd(n.c.MailRspamd))
 	}
 	n.mta = mta.New(o)
+	n.openAffairs()
 	n.openWebmail(&o.Network)
 	n.openCalendars(&o.Network)
 	return nil

@@ -25,6 +25,7 @@ import (
 	"grange/internal/api/k2v"
 	"grange/internal/api/ldap"
 	"grange/internal/api/oidc"
+	"grange/internal/association"
 	"grange/internal/block/disk"
 	"grange/internal/block/remote"
 	"grange/internal/block/replicated"
@@ -123,6 +124,7 @@ type node struct {
 	files      *files.Files
 	mailboxes  *mailbox.Service
 	calendars  *calendar.Service
+	affairs    *association.Service
 	push       *push.Service
 	junk       *junk.Classifier
 	webmail    *console.Mail

@@ -85,6 +85,7 @@ func (n *node) tasks() ([]worker.Spec, error) {
 		n.mailboxTask(),
 		n.invitationTask(),
 		n.calendarTask(),
+		n.reminderTask(),
 		n.junkTask(),
 		n.accessLogTask(),
 		n.backups.task(),

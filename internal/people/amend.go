@@ -31,6 +31,14 @@ const (
 	CalendarLinkRevoked Action = "calendar link revoked"
 )
 
+// What is done about the association's own affairs.
+const (
+	AffairsChanged  Action = "affairs changed"
+	OfficeGiven     Action = "office given"
+	OfficeTaken     Action = "office taken"
+	RegisterChanged Action = "register changed"
+)
+
 // Why something about mail is refused.
 const (
 	MailDomainInvalid  Code = "MailDomainInvalid"

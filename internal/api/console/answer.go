@@ -183,6 +183,9 @@ func (c *call) explain(err error) (status int, text string, known bool) {
 	if status, text := c.explainCalendars(err); status != 0 {
 		return status, text, true
 	}
+	if status, text := c.explainAffairs(err); status != 0 {
+		return status, text, true
+	}
 	if status, text := c.explainThings(err); status != 0 {
 		return status, text, true
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/pquerna/otp/totp"
 
 	"grange/internal/api/identity"
+	"grange/internal/association"
 	"grange/internal/catalog"
 	"grange/internal/files"
 	"grange/internal/password"
@@ -79,7 +80,10 @@ func newWorld(t *testing.T) *world {
 	t.Cleanup(w.site.Close)
 	w.api = newAdminAPI(parts, w.people)
 	w.pages, err = New(Options{
-		Admin:       w.api,
+		Admin: w.api,
+		Affairs: association.New(association.Options{
+			Store: parts.Store, Catalog: parts.Catalog, People: w.people, Name: "The Barn", Now: w.now,
+		}),
 		ContentHost: "dl.localhost",
 		Files:       files.New(files.Options{Store: parts.Store, People: w.people, Passwords: hasher, Now: w.now}),
 		Web: Web{

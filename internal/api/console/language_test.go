@@ -82,7 +82,8 @@ func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
 		"refused.": constants(t, "../../people", "Code"), "did.": constants(t, "../../people", "Action"),
 		"purpose.": constants(t, "../../people", "Purpose"), "field.": constants(t, ".", "Field"),
 		"role.": constants(t, "../../mailbox", "Role"), "rule.": constants(t, "../../mailbox/filter", "Field"),
-		"import.":       constants(t, "../../mailbox/migrate", "State"),
+		"import.": constants(t, "../../mailbox/migrate", "State"),
+		"office.": constants(t, "../../association", "Office"), "status.": constants(t, "../../association", "Status"),
 		"site.refused.": constants(t, "../../site", "Code"),
 		"state.":        {string(people.Suspended), string(people.Leaving), string(people.Erased)},
 	} {

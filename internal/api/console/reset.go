@@ -1,11 +1,9 @@
 package console
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"net/mail"
-	"slices"
 	"strings"
 
 	"grange/internal/access"
@@ -84,19 +82,11 @@ func mailResetLink(c *call) error {
 
 // mailLink writes from a domain of the association.
 func (c *call) mailLink(to string, l *language, text, path string) error {
-	domains, err := c.server.o.Mail.MTA.Domains(c.ctx)
-	i := slices.IndexFunc(domains, func(d *mta.Domain) bool { return d.Owner == mta.Owner{} })
-	if i < 0 {
-		return cmp.Or(err, error(sentence("reset.no-domain")))
+	err := c.server.o.Mail.MTA.Notify(c.ctx, c.server.o.Association, message.Draft{
+		To: []*mail.Address{{Address: to}}, Subject: l.say("reset.subject"), Text: text + "\n\n" + c.server.o.URL + path,
+	}, "")
+	if errors.Is(err, mta.ErrNoOwnDomain) {
+		return sentence("reset.no-domain")
 	}
-	d := message.Draft{
-		From: &mail.Address{Name: c.server.o.Association, Address: "postmaster@" + domains[i].Name},
-		To:   []*mail.Address{{Address: to}}, Subject: l.say("reset.subject"), Date: c.server.o.Now(),
-		Text: text + "\n\n" + c.server.o.URL + path, Fields: map[string]string{"Auto-Submitted": "auto-generated"},
-	}
-	var out bytes.Buffer
-	if err := d.Write(&out); err != nil {
-		return err
-	}
-	return c.server.o.Mail.MTA.Send(c.ctx, []string{to}, bytes.NewReader(out.Bytes()), "")
+	return err
 }

@@ -57,7 +57,7 @@ func (r *route) name() string {
 // routes is every page and form that there is. What is not in this table cannot be asked for.
 var routes = slices.Concat(
 	doorRoutes, accountRoutes, thingsRoutes, webmailRoutes, resetRoutes,
-	calendarRoutes, contactRoutes, togetherRoutes, administratorRoutes, operatorRoutes,
+	calendarRoutes, contactRoutes, affairsRoutes, togetherRoutes, administratorRoutes, operatorRoutes,
 )
 
 // doorRoutes are for people who have not logged in.

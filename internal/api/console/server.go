@@ -18,6 +18,7 @@ import (
 	"grange/internal/admission"
 	"grange/internal/api/exchange"
 	"grange/internal/api/identity"
+	"grange/internal/association"
 	"grange/internal/calendar"
 	"grange/internal/files"
 	"grange/internal/people"
@@ -45,6 +46,8 @@ type Options struct {
 	Mail *Mail
 	// Calendars is nil where there are no pages for calendars and contacts.
 	Calendars *calendar.Service
+	// Affairs is nil where there are no pages for those of the association.
+	Affairs *association.Service
 	// Hosts of programs without a login of their own lead people here.
 	Hosts *identity.Hosts
 	// Programs say, for each purpose of app passwords, what people enter in their programs. Passwords can be made for
@@ -167,6 +170,7 @@ type call struct {
 	session  *people.Session // nil: nobody has logged in
 	pending  *people.Session // of somebody whose second factor is missing; nil: there is none
 	group    *people.Group   // that the page is about; nil: none
+	affairs  *affairs        // see Affairs
 	refused  string          // why the form of the page was not taken; "": it was, or none was sent
 	wrong    string          // the field that it is about; "": none in particular
 	status   int             // of the page; 0: 200

@@ -1,0 +1,342 @@
+package association
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"grange/internal/access"
+	"grange/internal/people"
+	"grange/internal/phrase"
+	"grange/internal/store/record"
+)
+
+const (
+	partyKeys  = "party/"  // id
+	personKeys = "person/" // person, party
+	// ownMax is for how many parties a person can ask by herself.
+	ownMax = 5
+)
+
+// NewID makes one for a party, without letters that look like digits.
+func NewID() string {
+	for {
+		if id := rand.Text()[:8]; !strings.ContainsAny(id, "IO") {
+			return id
+		}
+	}
+}
+
+// Party reads one, in a step of Affairs. Who may see it is for the caller to know, as with all that a Step does.
+func (t *Step) Party(ctx context.Context, id string) (*Party, error) {
+	return Get[Party](ctx, t, partyKeys+id)
+}
+
+// Parties lists all by name.
+func (t *Step) Parties(ctx context.Context) (all []*Party, err error) {
+	folded := map[*Party]string{}
+	err = Each(ctx, t, partyKeys, func(_ string, p *Party) error {
+		all, folded[p] = append(all, p), phrase.Fold(p.Name)
+		return nil
+	})
+	slices.SortStableFunc(all, func(a, b *Party) int { return cmp.Compare(folded[a], folded[b]) })
+	return all, err
+}
+
+func (t *Step) partiesOf(ctx context.Context, personID string) (all []*Party, err error) {
+	err = Each(ctx, t, personKeys+personID+"/", func(key string, _ *struct{}) error {
+		p, err := t.Party(ctx, path.Base(key))
+		all = append(all, p)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	slices.SortStableFunc(all, func(a, b *Party) int { return cmp.Compare(a.People, b.People) })
+	return all, nil
+}
+
+// save writes a party for which the person before has logged in so far. Nobody is there twice as herself: she would
+// have two votes.
+func (t *Step) save(ctx context.Context, p *Party, before string) error {
+	if before != "" && before != p.Person {
+		Put[struct{}](t, personKeys+before+"/"+p.ID, nil)
+	}
+	if Put(t, partyKeys+p.ID, p); p.Person == "" {
+		return p.check()
+	}
+	if before != p.Person {
+		Put(t, personKeys+p.Person+"/"+p.ID, &struct{}{})
+	}
+	hers, err := t.partiesOf(ctx, p.Person)
+	if len(hers) > 1 && hers[1].People == 0 {
+		return Refuse(phrase.New("affairs.twice"))
+	}
+	return cmp.Or(err, p.check())
+}
+
+func (t *Step) edit(ctx context.Context, id string, f func(*Party) error) error {
+	p, err := t.Party(ctx, id)
+	if err != nil {
+		return err
+	}
+	before := p.Person
+	if err := f(p); err != nil {
+		return err
+	}
+	return t.save(ctx, p, before)
+}
+
+// AddParty makes one that is nothing yet, for somebody who has paid or given.
+func (t *Step) AddParty(ctx context.Context, c Contact) (*Party, error) {
+	p := &Party{ID: NewID(), Contact: c}
+	return p, t.save(ctx, p, "")
+}
+
+// RecordPayment notes one, once for its id. Dues admit who has asked for their status or never had it: the human who
+// books them decides so. They do not bring back somebody whose time was ended.
+func (t *Step) RecordPayment(ctx context.Context, partyID string, paid Payment) error {
+	return t.edit(ctx, partyID, func(p *Party) error {
+		t.pay(p, paid)
+		return checkAmount(paid.Amount)
+	})
+}
+
+func (t *Step) pay(p *Party, paid Payment) {
+	if s := paid.Status; s != "" {
+		if p.Pledged(s) != nil || !slices.ContainsFunc(p.Periods, func(one Period) bool { return one.Status == s }) {
+			p.admit(s, paid.Day)
+		}
+		p.dropPledge(s)
+		paid.Until = p.covers(t.Settings, s, paid.Day)
+	}
+	if !slices.ContainsFunc(p.Payments, func(one Payment) bool { return one.ID == paid.ID }) {
+		p.Payments = append(p.Payments, paid)
+	}
+}
+
+// payNothing is dues of 0, which hold as any others do, and are not in the books.
+func (t *Step) payNothing(p *Party, s Status) {
+	if p.dropPledge(s); p.IsDue(s, t.Today) {
+		t.pay(p, Payment{ID: fmt.Sprint(t.Today, "-", s), Status: s, Day: t.Today})
+	}
+}
+
+// DropPayment takes one back. The party keeps its status.
+func (t *Step) DropPayment(ctx context.Context, partyID, paymentID string) error {
+	return t.edit(ctx, partyID, func(p *Party) error {
+		p.Payments = slices.DeleteFunc(p.Payments, func(one Payment) bool { return one.ID == paymentID })
+		return nil
+	})
+}
+
+// viewed is View for one value of Affairs.
+func viewed[T any](ctx context.Context, s *Service, read func(*Step) (T, error)) (found T, err error) {
+	err = s.View(ctx, Affairs, func(t *Step) (err error) {
+		found, err = read(t)
+		return err
+	})
+	return found, err
+}
+
+func (s *Service) parties(ctx context.Context) ([]*Party, error) {
+	return viewed(ctx, s, func(t *Step) ([]*Party, error) { return t.Parties(ctx) })
+}
+
+// Register lists all parties for an officer, by name.
+func (s *Service) Register(ctx context.Context, by people.Actor) ([]*Party, error) {
+	if err := s.May(by, access.AssociationReadRegister); err != nil {
+		return nil, err
+	}
+	return s.parties(ctx)
+}
+
+// Roll lists who is a member on a day, with those who have no vote.
+func (s *Service) Roll(ctx context.Context, d Day) ([]*Party, error) {
+	all, err := s.parties(ctx)
+	return slices.DeleteFunc(all, func(p *Party) bool { return !p.Is(Member, d) }), err
+}
+
+// PartiesOf lists those for which a person logs in, herself first.
+func (s *Service) PartiesOf(ctx context.Context, personID string) ([]*Party, error) {
+	return viewed(ctx, s, func(t *Step) ([]*Party, error) { return t.partiesOf(ctx, personID) })
+}
+
+// Party reads one for itself or an officer.
+func (s *Service) Party(ctx context.Context, by people.Actor, id string) (*Party, error) {
+	p, err := viewed(ctx, s, func(t *Step) (*Party, error) { return t.Party(ctx, id) })
+	if err != nil || p.Person != by.Person && s.May(by, access.AssociationReadRegister) != nil {
+		return nil, cmp.Or(err, ErrNotFound)
+	}
+	return p, nil
+}
+
+// Version changes with all that Save sets.
+func (p *Party) Version() string {
+	return fmt.Sprintf("%.8x", sha256.Sum256(record.Encode(&Party{
+		Person: p.Person, Contact: p.Contact, NoVote: p.NoVote,
+		Periods: p.Periods,
+	})))
+}
+
+// keep is a step of an officer. The journal hears of it, since who is a member is who votes.
+func (s *Service) keep(ctx context.Context, by people.Actor, what string, f func(*Step) error) error {
+	err := s.Change(ctx, Affairs, func(t *Step) error {
+		if err := s.May(by, access.AssociationKeepRegister); err != nil {
+			return err
+		}
+		return f(t)
+	})
+	if err != nil {
+		return err
+	}
+	return s.People.Note(ctx, by, people.Entry{Action: people.RegisterChanged, Detail: what})
+}
+
+// Save has an officer make a party, or set the login, contact, vote and periods of one that still has a version.
+func (s *Service) Save(ctx context.Context, by people.Actor, said *Party, version string) error {
+	return s.keep(ctx, by, said.ID, func(t *Step) error {
+		p, err := t.Party(ctx, said.ID)
+		switch {
+		case errors.Is(err, ErrNotFound) && isID(said.ID):
+			p = &Party{ID: said.ID}
+		case err != nil:
+			return err
+		case p.Version() != version && p.Version() != said.Version():
+			return Refuse(phrase.New("affairs.changed"))
+		}
+		before := p.Person
+		for _, status := range Statuses {
+			if p.Is(status, t.Today) && !said.Is(status, t.Today.Add(1, 0, 0)) {
+				p.dropPledge(status) // else its dues would bring it back
+			}
+		}
+		p.Person, p.Contact, p.NoVote, p.Periods = said.Person, said.Contact, said.NoVote, said.Periods
+		return cmp.Or(t.takeOverRequest(ctx, p), t.save(ctx, p, before))
+	})
+}
+
+func isID(text string) bool {
+	return len(text) == 8 && strings.Trim(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == ""
+}
+
+// takeOverRequest is for somebody who has asked to join because her login was not yet in her record.
+func (t *Step) takeOverRequest(ctx context.Context, p *Party) error {
+	hers, err := t.partiesOf(ctx, p.Person)
+	if len(hers) > 0 && hers[0].ID != p.ID && hers[0].People+p.People == 0 && t.dropIfNothing(hers[0]) {
+		p.Pledges = hers[0].Pledges
+	}
+	return err
+}
+
+// dropIfNothing deletes a party that has never been or paid anything.
+func (t *Step) dropIfNothing(p *Party) bool {
+	if len(p.Periods)+len(p.Payments) > 0 {
+		return false
+	}
+	if Put[Party](t, partyKeys+p.ID, nil); p.Person != "" {
+		Put[struct{}](t, personKeys+p.Person+"/"+p.ID, nil)
+	}
+	return true
+}
+
+// Answer has an officer admit a party from today on, or turn its pledge down. What it has pledged is still to be paid.
+func (s *Service) Answer(ctx context.Context, by people.Actor, id string, status Status, admit bool) error {
+	return s.keep(ctx, by, id, func(t *Step) error {
+		return t.edit(ctx, id, func(p *Party) error {
+			if !admit {
+				p.dropPledge(status)
+			} else if p.admit(status, t.Today); cmp.Or(p.Pledged(status), &Pledge{}).Amount == 0 {
+				t.payNothing(p, status)
+			}
+			return nil
+		})
+	})
+}
+
+// Forget has an officer take the name and the addresses from a party that has left. Its dates and amounts stay, so that
+// earlier figures do, and so does what the books and the minutes say.
+func (s *Service) Forget(ctx context.Context, by people.Actor, id string) error {
+	return s.keep(ctx, by, id, func(t *Step) error {
+		if p, err := t.Party(ctx, id); err != nil || t.dropIfNothing(p) {
+			return err
+		}
+		return t.edit(ctx, id, func(p *Party) error {
+			if slices.ContainsFunc(p.Periods, func(one Period) bool { return one.Until == "" || one.Until > t.Today }) {
+				return Refuse(phrase.New("affairs.not-left"))
+			}
+			p.Person, p.Contact, p.Pledges = "", Contact{Name: p.ID, People: p.People}, nil
+			return nil
+		})
+	})
+}
+
+// own is a step of a person about a party of hers.
+func (s *Service) own(ctx context.Context, by *people.Person, id string, f func(*Step, *Party) error) error {
+	return s.Change(ctx, Affairs, func(t *Step) error {
+		return t.edit(ctx, id, func(p *Party) error {
+			if p.Person != by.ID {
+				return ErrNotFound
+			}
+			return f(t, p)
+		})
+	})
+}
+
+// Apply has a person ask for a status, for herself or an organisation, under an id from NewID. It may be repeated.
+func (s *Service) Apply(
+	ctx context.Context, by *people.Person, id string, c Contact, status Status, amount Cents,
+) error {
+	return s.Change(ctx, Affairs, func(t *Step) error {
+		if _, err := t.Party(ctx, id); !errors.Is(err, ErrNotFound) || !isID(id) {
+			return err
+		}
+		if hers, err := t.partiesOf(ctx, by.ID); err != nil || len(hers) >= ownMax {
+			return cmp.Or(err, Refuse(phrase.New("affairs.too-many")))
+		}
+		p := &Party{ID: id, Person: by.ID, Contact: c}
+		return cmp.Or(t.pledge(p, status, amount), t.save(ctx, p, ""))
+	})
+}
+
+// Pledge has a person say what a party of hers will pay. Who has the status and says 0 has renewed it.
+func (s *Service) Pledge(ctx context.Context, by *people.Person, id string, status Status, amount Cents) error {
+	return s.own(ctx, by, id, func(t *Step, p *Party) error { return t.pledge(p, status, amount) })
+}
+
+func (t *Step) pledge(p *Party, s Status, amount Cents) error {
+	switch p.dropPledge(s); {
+	case !slices.Contains(Statuses, s):
+		return ErrNotFound
+	case amount == 0 && p.Is(s, t.Today) && p.PeriodOn(s, t.Today).Until == "":
+		t.payNothing(p, s)
+	default:
+		p.Pledges = append(p.Pledges, Pledge{s, t.Today, amount})
+	}
+	return checkAmount(amount)
+}
+
+// Resign has a person end a status of a party of hers with today, or take back that she has asked for it.
+func (s *Service) Resign(ctx context.Context, by *people.Person, id string, status Status) error {
+	return s.own(ctx, by, id, func(t *Step, p *Party) error {
+		if p.dropPledge(status); p.Is(status, t.Today) {
+			p.PeriodOn(status, t.Today).Until = t.Today
+		}
+		return nil
+	})
+}
+
+// SetAddresses has a person say where a party of hers is reached. Its name stands on receipts and rolls: that is for
+// an officer to change.
+func (s *Service) SetAddresses(ctx context.Context, by *people.Person, id, email, address string) error {
+	return s.own(ctx, by, id, func(_ *Step, p *Party) error {
+		p.Email, p.Address = email, address
+		return nil
+	})
+}

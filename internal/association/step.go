@@ -1,0 +1,154 @@
+package association
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"grange/internal/catalog"
+	"grange/internal/index/item"
+	"grange/internal/phrase"
+	"grange/internal/store"
+	"grange/internal/store/record"
+)
+
+const (
+	bucketName = catalog.SystemBucket + "association"
+	// Affairs is the partition of the register, the circles and the books.
+	Affairs = "affairs"
+	// WritesMax is how many records one step can write.
+	WritesMax = item.WritesMax - 1
+
+	// rootKey is written by every step of a partition.
+	rootKey = "root"
+)
+
+// Step reads and writes the records of a partition as if nobody else did meanwhile, at any node.
+type Step struct {
+	Settings *Settings
+	Now      time.Time
+	Today    Day
+
+	s       *Service
+	items   record.Partition
+	written map[string][]byte // nil deletes
+}
+
+// Change stores all that f writes, or nothing. f is called again when another node came first, so it must have no other
+// effect. It may call View, but not Change.
+func (s *Service) Change(ctx context.Context, partition string, f func(*Step) error) error {
+	if err := s.turn.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer s.turn.Release(1)
+	return s.repeat(ctx, partition, true, f)
+}
+
+// View has f read as of one moment. f is called again if something changed while it read. What it writes is dropped.
+func (s *Service) View(ctx context.Context, partition string, f func(*Step) error) error {
+	return s.repeat(ctx, partition, false, f)
+}
+
+func (s *Service) repeat(ctx context.Context, partition string, stores bool, f func(*Step) error) error {
+	for range 100 {
+		began := time.Now()
+		if again, err := s.attempt(ctx, partition, stores, f); !again {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(rand.N(min(time.Since(began), time.Second) + time.Millisecond)): //nolint:gosec // no secret
+		}
+	}
+	return store.ErrUnavailable
+}
+
+func (s *Service) attempt(
+	ctx context.Context, partition string, stores bool, f func(*Step) error,
+) (again bool, _ error) {
+	b, err := s.Store.SystemBucket(ctx, bucketName)
+	if err != nil {
+		return false, err
+	}
+	request := s.Store.Begin(ctx, store.RequestOptions{})
+	defer request.End()
+	t := &Step{s: s, items: record.Partition{Store: request, Bucket: b, Key: partition}, written: map[string][]byte{}}
+	before, err := t.revision(ctx)
+	if err == nil {
+		t.Settings, err = s.Settings()
+	}
+	if err != nil {
+		return false, err
+	}
+	t.Now, t.Today = s.Now().UTC(), s.Today(t.Settings)
+	if err = f(t); err == nil && len(t.written) > WritesMax {
+		err = Refuse(phrase.New("affairs.too-many"))
+	}
+	if err != nil || !stores || len(t.written) == 0 {
+		after, failure := t.revision(ctx)
+		return failure == nil && after != before, cmp.Or(err, failure)
+	}
+	writes := []store.ItemWrite{record.Put(rootKey, &struct{}{}, record.AsRead(before))}
+	for _, key := range slices.Sorted(maps.Keys(t.written)) {
+		writes = append(writes, store.ItemWrite{Key: key, Data: t.written[key], Deleted: t.written[key] == nil})
+	}
+	err = t.items.Change(ctx, writes...)
+	return errors.Is(err, store.ErrPrecondition), err
+}
+
+func (t *Step) revision(ctx context.Context) (uint64, error) {
+	_, revision, err := record.Read[struct{}](ctx, t.items, rootKey)
+	if errors.Is(err, record.ErrNotFound) {
+		return 0, nil
+	}
+	return revision, err
+}
+
+// Get reads a record, or is ErrNotFound. Like Each, it sees what the step has written.
+func Get[T any](ctx context.Context, t *Step, key string) (*T, error) {
+	raw, written := t.written[key]
+	switch {
+	case raw != nil:
+		return record.Decode[T](raw, key)
+	case written || len(key) > item.KeyMax:
+		return nil, ErrNotFound
+	}
+	found, _, err := record.Read[T](ctx, t.items, key)
+	if errors.Is(err, record.ErrNotFound) {
+		return nil, ErrNotFound
+	}
+	return found, err
+}
+
+// Each visits the records whose keys begin with a prefix, in their order, and last those that the step has written.
+func Each[T any](ctx context.Context, t *Step, prefix string, visit func(key string, record *T) error) error {
+	written := maps.Clone(t.written)
+	err := record.Each(ctx, t.items, prefix, func(key string, one *T) error {
+		if _, replaced := written[key]; replaced {
+			return nil
+		}
+		return visit(key, one)
+	})
+	for _, key := range slices.Sorted(maps.Keys(written)) {
+		if err == nil && written[key] != nil && strings.HasPrefix(key, prefix) {
+			var one *T
+			if one, err = record.Decode[T](written[key], key); err == nil {
+				err = visit(key, one)
+			}
+		}
+	}
+	return err
+}
+
+// Put writes a record of at most item.ValueMax bytes. nil deletes.
+func Put[T any](t *Step, key string, one *T) {
+	if t.written[key] = nil; one != nil {
+		t.written[key] = record.Encode(one)
+	}
+}
