@@ -45,7 +45,7 @@ var house = []tier{
 	{name: "keys, values and messages", packages: "kv transport"},
 	{
 		name: "ground", packages: "id format checksum seal trace admission accesslog cors website lifecycle ballast " +
-			"handover s3sign lint watch route history password phrase dnscheck message spool imapwire " +
+			"handover s3sign lint watch route history password pdf phrase dnscheck message spool imapwire " +
 			"contentline ical vcard",
 	},
 }
