@@ -7,12 +7,31 @@ import (
 	"time"
 
 	"grange/internal/admission"
+	"grange/internal/format"
 	"grange/internal/spool"
 	"grange/internal/store"
 )
 
 // ErrOffset reports a write that lies too far before the others, or that leaves too large a hole.
 var ErrOffset = errors.New("files: large files must be written from their beginning to their end")
+
+// ErrResume reports that a client wants to go on with an upload of which nothing was kept.
+var ErrResume = errors.New("files: the upload that broke off was not kept")
+
+// replacingKey is the user metadata that NoteReplacing sets.
+const replacingKey = "replacing"
+
+// NoteReplacing notes that an upload has begun to replace a file, which may be nil. If that breaks off, the old file
+// stays. A client would take it for the beginning of the new one, and append the rest: that is ErrResume from now on.
+func (t *Tree) NoteReplacing(ctx context.Context, was *Info) error {
+	if was == nil || was.Size == 0 || was.replacing {
+		return nil
+	}
+	if err := t.mark(ctx, was, replacingKey, "1"); !errors.Is(err, format.ErrNotYet) {
+		return err
+	}
+	return nil
+}
 
 const (
 	// draftBytes and draftPieces are how much a draft keeps in the spool before it passes a part on to the store.
@@ -33,13 +52,14 @@ type Draft struct {
 	// Modified is as in Source. It may be set until Commit.
 	Modified time.Time
 
-	first  *Tree // in which it began, and which may be closed
-	open   func(context.Context) (*Tree, error)
-	saving Saving
-	parts  parts // the beginning of the file, which cannot change any more
-	spool  *spool.File
-	pieces []piece // in the spool; a later one lies over an earlier one
-	failed error
+	first   *Tree // in which it began, and which may be closed
+	open    func(context.Context) (*Tree, error)
+	saving  Saving
+	parts   parts // the beginning of the file, which cannot change any more
+	spool   *spool.File
+	pieces  []piece // in the spool; a later one lies over an earlier one
+	failed  error
+	emptied bool // it replaces whatever is there when it commits
 
 	kept     int64 // how much of the earlier version lies under the pieces
 	size     int64
@@ -72,6 +92,7 @@ func (d *Draft) Truncate(size int64) error {
 		d.failed = ErrOffset
 		return d.failed
 	}
+	d.emptied = d.emptied || size == 0
 	d.size, d.kept, d.furthest = size, min(d.kept, size), min(d.furthest, size)
 	for i := range d.pieces {
 		p := &d.pieces[i]
@@ -94,6 +115,9 @@ func (d *Draft) WriteAt(ctx context.Context, data []byte, offset int64) error {
 func (d *Draft) write(data []byte, offset int64) error {
 	if offset < d.parts.size || offset > store.ObjectSizeMax {
 		return ErrOffset
+	}
+	if d.written == 0 && d.kept > 0 && offset >= d.kept && d.saving.Was.replacing {
+		return ErrResume
 	}
 	p := piece{offset, int64(len(data)), d.spool.Size()}
 	if !d.count(p.at + p.length) {
@@ -216,18 +240,18 @@ func (r *draftReader) Read(into []byte) (int, error) {
 	return len(into), nil
 }
 
-// Commit makes the file visible, and gives its entity tag. If the draft keeps anything of the earlier version, and that
-// is the present one no more, it is store.ErrPrecondition. A draft that changes nothing makes no new version.
+// Commit makes the file visible, and gives its entity tag. If the draft was never cut to nothing, and the file has
+// changed meanwhile, it is store.ErrPrecondition. A draft that changes nothing makes no new version.
 func (d *Draft) Commit(ctx context.Context) (etag string, err error) {
 	if d.failed != nil {
 		return "", d.failed
 	}
 	s := &d.saving
-	if d.furthest = d.size; d.kept > 0 {
+	if d.furthest = d.size; !d.emptied {
 		s.Condition = s.Was.Unchanged()
 	}
 	err = d.withContent(ctx, d.parts.size, func(t *Tree, rest io.Reader) (err error) {
-		if d.written == 0 && d.kept > 0 && d.kept == s.Was.Size && d.kept == d.size {
+		if d.written == 0 && !d.emptied && s.Was != nil && d.kept == s.Was.Size && d.kept == d.size {
 			etag = s.Was.ETag
 		} else {
 			if d.parts.size == 0 {

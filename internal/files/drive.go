@@ -46,6 +46,8 @@ type Info struct {
 
 	version     id.Version
 	placeholder bool
+	replacing   bool
+	movingTo    string
 }
 
 // Unchanged is the condition that a file is still as it was found. For nil it is that there still is none.
@@ -74,6 +76,7 @@ func (f *Files) Buckets(ctx context.Context, p *people.Person) (all []*Info, err
 func (t *Tree) info(e *object.ListEntry) *Info {
 	v := object.Version{Modified: cmp.Or(e.Modified, t.Bucket.Created), Meta: *cmp.Or(e.Meta, &object.Meta{})}
 	i := &Info{Path: e.Key[len(t.root):], Modified: Changed(&v), Stored: v.Modified, Properties: v.Meta.Properties}
+	i.movingTo, i.replacing = v.Meta.User[movingKey], v.Meta.User[replacingKey] != ""
 	if !IsFolder(i.Path) {
 		i.Size, i.ETag, i.MediaType, i.version = e.Size, e.ETag, v.Meta.Headers["content-type"], e.ID
 		i.placeholder = e.Size == 0 && v.Meta.User[placeholderKey] != ""
@@ -261,4 +264,17 @@ func (t *Tree) SetProperties(ctx context.Context, path string, d Description) er
 		return ErrProperties
 	}
 	return err
+}
+
+// mark sets user metadata, unless Object Lock keeps the version as it is.
+func (t *Tree) mark(ctx context.Context, i *Info, name, value string) error {
+	c := object.SetProperties{Key: t.root + i.Path, User: map[string]string{name: value}}
+	if !IsFolder(i.Path) {
+		c.Condition = i.Unchanged()
+	}
+	c.Condition = t.holding(c.Condition)
+	if err := t.store.SetProperties(ctx, t.Bucket, c); !errors.Is(err, store.ErrLocked) {
+		return err
+	}
+	return nil
 }

@@ -3,7 +3,9 @@ package files
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -13,6 +15,10 @@ import (
 	"grange/internal/index/object"
 	"grange/internal/store"
 )
+
+// movingKey is the user metadata of a folder that is being moved: where to. A client repeats a move that broke off.
+// What is at the destination then is the half that has arrived, and must not be cleared away.
+const movingKey = "moving-to"
 
 // Transfer is a copy or a move of a file, or of a folder with all that is in it. Files go one by one, and each is at
 // its new path before it leaves the old one.
@@ -28,6 +34,8 @@ type Transfer struct {
 	Replace *Info
 	// ETag is what the file must have; empty: any.
 	ETag string
+	// Condition must hold for the file that is replaced.
+	Condition object.Condition
 }
 
 // Move gives a file or a folder another path. It replaces nothing: that is ErrExists. Earlier versions stay, in the
@@ -40,24 +48,25 @@ func (t *Tree) Move(ctx context.Context, from, to string) error {
 	if err := cmp.Or(t.mayTransfer(ctx, x), t.isFree(ctx, to)); err != nil {
 		return err
 	}
-	if err := t.beginDelete(ctx, from); err != nil {
-		return err
-	}
 	return t.transferAll(ctx, x)
 }
 
 // Transfer copies or moves as a drive does. The errors are ErrExists and those of MayMake.
 func (t *Tree) Transfer(ctx context.Context, x *Transfer) error {
-	err := t.mayTransfer(ctx, x)
-	switch {
+	source, err := t.Stat(ctx, x.From)
+	destination := fmt.Sprintf("%d/%x", x.Into.Bucket.ID, sha256.Sum256([]byte(x.To)))
+	switch err = cmp.Or(err, t.mayTransfer(ctx, x)); {
 	case err != nil:
+	case source == nil:
+		err = ErrNotFound
 	case x.Replace == nil:
 		err = x.Into.MayMake(ctx, x.To)
+	case IsFolder(x.Replace.Path) && source.movingTo == destination:
 	case IsFolder(x.From) || IsFolder(x.Replace.Path):
 		err, x.Replace = x.Into.Delete(ctx, x.Replace.Path), nil
 	}
-	if err == nil && x.Move && !t.setsAside(x) {
-		err = t.beginDelete(ctx, x.From)
+	if err == nil && x.Move && IsFolder(x.From) {
+		err = cmp.Or(t.keepFolder(ctx, x.From), t.mark(ctx, source, movingKey, destination))
 	}
 	switch {
 	case err != nil:
@@ -100,11 +109,23 @@ func isTemporary(file string) bool {
 }
 
 func (t *Tree) transferAll(ctx context.Context, x *Transfer) error {
+	if x.Move && IsFolder(x.From) {
+		if err := t.revokeAt(ctx, x.From); err != nil { // first: the rest may end half-way
+			return err
+		}
+	}
+	itself := false // goes last, so that a folder keeps its mark until all else has gone
 	err := t.walk(ctx, x.From, func(some []Entry) error {
+		if some[0].Path == x.From {
+			itself, some = true, some[1:]
+		}
 		return together(ctx, len(some), func(ctx context.Context, i int) error {
 			return t.transferFile(ctx, x, some[i].Path)
 		})
 	})
+	if err == nil && itself {
+		err = t.transferFile(ctx, x, x.From)
+	}
 	if err != nil || !x.Move {
 		return err
 	}
@@ -114,7 +135,7 @@ func (t *Tree) transferAll(ctx context.Context, x *Transfer) error {
 func (t *Tree) transferFile(ctx context.Context, x *Transfer, from string) error {
 	to, c := x.To+from[len(x.From):], absent
 	if x.Replace != nil {
-		c = object.Condition{}
+		c = x.Condition
 	}
 	err := x.Into.May(access.PutObject, to)
 	if err == nil && x.Move {
@@ -135,16 +156,22 @@ func (t *Tree) transferFile(ctx context.Context, x *Transfer, from string) error
 	if x.Move {
 		meta.User[mtimeKey] = cmp.Or(meta.User[mtimeKey], mtime(o.Modified))
 	}
-	if err = x.Into.copy(ctx, o, to, meta, c); errors.Is(err, store.ErrPrecondition) {
+	leaves := x.Move && !t.setsAside(x)
+	switch err = x.Into.copy(ctx, to, store.CopyOptions{Source: o, Meta: meta, Condition: c, Moves: leaves}); {
+	case errors.Is(err, store.ErrPrecondition):
 		return ErrExists
+	case err == nil && leaves && !IsFolder(x.From):
+		err = t.revokeAt(ctx, from)
 	}
 	if err != nil || !x.Move {
 		return err
 	}
 	_, err = t.store.DeleteObject(ctx, t.Bucket, store.DeleteOptions{
-		Key: o.Key, Owner: t.Bucket.Account, Condition: t.holding(object.Condition{IfMatch: []string{o.ETag}}),
+		Key: o.Key, Owner: t.Bucket.Account,
+		// A move in the other direction may have put the same content here.
+		Condition: t.holding(object.Condition{IfMatch: []string{o.ETag}, IfSeq: o.Seq}),
 	})
-	if err == nil && !o.ID.IsNull() && !t.setsAside(x) { // else it would count twice for the quota
+	if err == nil && !o.ID.IsNull() && leaves { // else it would count twice for the quota
 		err = t.delete(ctx, access.DeleteObjectVersion, []Entry{{Path: from, Version: o.ID}})
 	}
 	if errors.Is(err, store.ErrPrecondition) || errors.Is(err, store.ErrLocked) || errors.Is(err, ErrDenied) {
@@ -163,17 +190,19 @@ func (t *Tree) metaOfCopy(from *store.Object, to string) object.Meta {
 		}
 	}
 	maps.Copy(m.User, from.Meta.User)
-	delete(m.User, placeholderKey)
+	for _, mark := range []string{placeholderKey, movingKey, replacingKey} {
+		delete(m.User, mark)
+	}
 	m.Tags, m.Properties = from.Meta.Tags, from.Meta.Properties
 	return m
 }
 
 // copy writes a version to a path.
-func (t *Tree) copy(ctx context.Context, from *store.Object, to string, m object.Meta, c object.Condition) error {
+func (t *Tree) copy(ctx context.Context, to string, o store.CopyOptions) error {
+	from := o.Source
 	if from.Size <= store.PutSizeMax {
-		_, err := t.store.CopyObject(ctx, t.Bucket, store.CopyOptions{
-			Source: from, Key: t.root + to, Meta: m, Condition: t.holding(c), Encryption: t.encryption(),
-		})
+		o.Key, o.Condition, o.Encryption = t.root+to, t.holding(o.Condition), t.encryption()
+		_, err := t.store.CopyObject(ctx, t.Bucket, o)
 		return err
 	}
 	body, err := from.Open(ctx, 0, from.Size)
@@ -181,8 +210,8 @@ func (t *Tree) copy(ctx context.Context, from *store.Object, to string, m object
 		return err
 	}
 	defer body.Close()
-	p := parts{path: to, meta: m}
+	p := parts{path: to, meta: o.Meta}
 	defer p.abort(ctx, t)
-	_, err = p.finish(ctx, t, body, from.Size, c)
+	_, err = p.finish(ctx, t, body, from.Size, o.Condition)
 	return err
 }

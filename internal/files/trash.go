@@ -131,7 +131,7 @@ func (t *Tree) Restore(ctx context.Context, path string, version id.Version) err
 		return err
 	}
 	defer o.Close()
-	return t.copy(ctx, o, path, t.metaOfCopy(o, path), object.Condition{})
+	return t.copy(ctx, path, store.CopyOptions{Source: o, Meta: t.metaOfCopy(o, path)})
 }
 
 // absent is the condition that no file is replaced.

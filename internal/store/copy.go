@@ -53,13 +53,17 @@ func (s *Store) CopyObject(ctx context.Context, b *catalog.Bucket, o CopyOptions
 		Meta:     o.Meta,
 	}
 	v.Meta.Envelope = envelope
+	limits := s.limits(ctx, b)
+	if o.Moves {
+		limits = engine.Limits{Bytes: max(limits.Bytes, 2*limits.Bytes), Objects: max(limits.Objects, 2*limits.Objects)}
+	}
 	made, err := s.commitPut(ctx, b, &object.Put{
 		Version:   v,
 		Payload:   payload,
 		Random:    random8(),
 		Condition: o.Condition,
 		Copied:    len(payload.Extents) > 0,
-		Limits:    s.limits(ctx, b),
+		Limits:    limits,
 	}, noLayout{})
 	if errors.Is(err, errSourceChanged) {
 		return s.copyContent(ctx, b, o) // its blocks lost their last record, but the open source still reads them

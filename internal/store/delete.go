@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"grange/internal/catalog"
+	"grange/internal/format"
 	"grange/internal/id"
 	"grange/internal/index"
 	"grange/internal/index/engine"
@@ -14,6 +15,9 @@ import (
 // DeleteObject removes an object or one version of it. Removing what does not exist succeeds, as in S3. A locked
 // version is ErrLocked.
 func (s *Store) DeleteObject(ctx context.Context, b *catalog.Bucket, o DeleteOptions) (DeleteResult, error) {
+	if o.Condition.IfSeq != 0 && s.catalog.Allow(ctx, format.Four) != nil {
+		o.Condition.IfSeq = 0 // some replicas would ignore it
+	}
 	cmd := s.deletion(b, o)
 	r, err := s.propose(ctx, b.Group(o.Key), cmd)
 	if err != nil {

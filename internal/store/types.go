@@ -135,6 +135,8 @@ type CopyOptions struct {
 	// compute it.
 	Sum       checksum.Algorithm
 	Condition object.Condition
+	// Moves says that the source is deleted next. A copy that names the same blocks may then fill the quota twice.
+	Moves bool
 	// Encryption is of the copy. A source that is encrypted with a client's key was unlocked with it.
 	Encryption Encryption
 }

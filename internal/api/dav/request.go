@@ -52,7 +52,8 @@ func (q *Request) Depth(absent int) (int, error) {
 // The host is not compared: a proxy may have changed that of the request.
 func (q *Request) Destination() (path string, overwrite bool, err error) {
 	path, flag := PathOf(q.Header.Get("Destination")), strings.ToUpper(q.Header.Get("Overwrite"))
-	if path == "" || flag != "" && flag != "T" && flag != "F" {
+	cut := strings.ContainsAny(q.Header.Get("Destination"), "#?") // it would name something else
+	if path == "" || cut || flag != "" && flag != "T" && flag != "F" {
 		return "", false, Refuse(http.StatusBadRequest, "Destination must be a URL, and Overwrite T or F.")
 	}
 	return path, flag != "F", nil

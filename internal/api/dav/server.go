@@ -203,8 +203,10 @@ func (q *Request) signIn(ctx context.Context) (err error) {
 	return nil
 }
 
-// Holds is people.ErrRefused if the login has ended since the request began.
-func (q *Request) Holds(ctx context.Context) error { return q.server.o.People.Holds(ctx, q.Login) }
+// PersonNow is who asks, as she is now. It is people.ErrRefused if the login has ended since the request began.
+func (q *Request) PersonNow(ctx context.Context) (*people.Person, error) {
+	return q.server.o.People.PersonOf(ctx, q.Login)
+}
 
 // Take counts memory until the request ends. The error is admission.ErrBusy.
 func (q *Request) Take(bytes int) error {

@@ -27,7 +27,8 @@ const (
 
 	xmlBytesMax       = 4 << 20 // a multiget of 20,000 entries fits
 	strangersBytesMax = 16 << 10
-	xmlMarksMax       = 100_000 // tags and attributes
+	storedBytesMax    = 256 << 10 // of a request whose elements are written out again
+	xmlMarksMax       = 100_000   // tags and attributes
 	xmlDepthMax       = 32
 	xmlNameMax        = 256 // bytes of a name with its namespace, which an answer repeats many times
 	markBytes         = 160 // of memory
@@ -116,6 +117,8 @@ func (q *Request) ReadXML() (*Element, error) {
 	most := xmlBytesMax
 	if q.Person == nil {
 		most = strangersBytesMax
+	} else if q.Method != "REPORT" && q.Method != "PROPFIND" {
+		most = storedBytesMax
 	}
 	body, err := q.ReadBody(most)
 	if err != nil || len(bytes.TrimSpace(body)) == 0 {
@@ -141,6 +144,7 @@ func ParseXML(document []byte) (*Element, error) {
 	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // what is not UTF-8 fails below
 	open := []*Element{{}}
 	var text []byte
+	spaces := 0 // bytes of the namespaces that Marshal would repeat
 	for {
 		token, err := d.Token()
 		if errors.Is(err, io.EOF) && len(open[0].Children) == 1 {
@@ -169,6 +173,15 @@ func ParseXML(document []byte) (*Element, error) {
 			e := &Element{Name: t.Name, Attrs: slices.DeleteFunc(t.Attr, func(a xml.Attr) bool {
 				return a.Name.Space == "xmlns" || a.Name.Local == "xmlns"
 			})}
+			if prefixes[e.Name.Space] == "" {
+				spaces += len(e.Name.Space)
+			}
+			for _, a := range e.Attrs {
+				spaces += len(a.Name.Space)
+			}
+			if spaces > storedBytesMax {
+				return nil, badXML("too many elements have foreign namespaces")
+			}
 			parent.Children, open = append(parent.Children, e), append(open, e)
 		}
 	}

@@ -148,7 +148,11 @@ func (s *session) OpenFile(q *wire.Request) (_ wire.WriterAtReaderAt, err error)
 		case flags.Excl:
 			saving.Condition = found.Unchanged()
 		}
-		if err := t.MaySave(s.ctx, &saving); err != nil {
+		err := t.MaySave(s.ctx, &saving)
+		if err == nil && flags.Trunc {
+			err = t.NoteReplacing(s.ctx, found)
+		}
+		if err != nil {
 			return err
 		}
 		if w.draft, s.writing[q.Filepath] = s.newDraft(t, q.Filepath, saving), w; flags.Trunc {

@@ -64,6 +64,8 @@ var refusals = []struct{ cause, answer error }{
 	{files.ErrExists, refusedError("there is a file or a folder of this name")},
 	{files.ErrPath, refusedError("this name or place is not possible")},
 	{files.ErrOffset, refusedError("large files must be written from their beginning to their end")},
+	{files.ErrResume, refusedError("the upload that broke off was not kept; please send the whole file")},
+	{format.ErrNotYet, refusedError("this works once the servers' upgrade is finished")},
 	{store.ErrNotEmpty, refusedError("the folder is not empty")},
 	{store.ErrQuota, refusedError("there is no room left")},
 	{store.ErrNoSpace, refusedError("the disks are full")},
@@ -191,10 +193,13 @@ func (s *session) rename(t *files.Tree, from *files.Info, r *wire.Request) error
 		return errTop
 	case r.Target == r.Filepath:
 		return nil
-	case s.writing[r.Filepath] != nil:
-		return errOpen
 	case files.IsFolder(from.Path):
 		to += "/"
+	}
+	for name := range s.writing {
+		if name == r.Target || strings.HasPrefix(name+"/", r.Filepath+"/") {
+			return errOpen
+		}
 	}
 	return s.at(r.Target, func(into *files.Tree, there *files.Info) error {
 		if there != nil && (r.Method == "Rename" || files.IsFolder(there.Path) || files.IsFolder(to)) {

@@ -112,6 +112,12 @@ func TestBrokenUploadPublishesNothing(t *testing.T) {
 	w.begin("/adas/old", "half")
 	w.begin("/adas/new", "half")
 	w.ssh.Close()
+	w.Must(w.logIn("ada", ssh.Password(filestest.Password)))
+	resumed, err := w.sftp.OpenFile("/adas/old", os.O_WRONLY|os.O_APPEND)
+	w.Must(err)
+	w.refuses(second(resumed.Write([]byte("f"))), "send the whole file")
+	w.refuses(w.sftp.Rename("/adas/old", "/adas/other"), "being written")
+	w.ssh.Close()
 	w.Must(w.server.Shutdown(t.Context()))
 	w.Stores("old=old")
 }

@@ -1915,6 +1915,7 @@ type Condition struct {
 	IfMatch       [][]byte               `protobuf:"bytes,1,rep,name=if_match,json=ifMatch,proto3" json:"if_match,omitempty"`
 	IfNoneMatch   [][]byte               `protobuf:"bytes,2,rep,name=if_none_match,json=ifNoneMatch,proto3" json:"if_none_match,omitempty"`
 	LockTokens    [][]byte               `protobuf:"bytes,3,rep,name=lock_tokens,json=lockTokens,proto3" json:"lock_tokens,omitempty"` // of the file locks that the writer holds
+	IfSeq         uint64                 `protobuf:"varint,4,opt,name=if_seq,json=ifSeq,proto3" json:"if_seq,omitempty"`               // of the present version; 0: any. Needs format 4
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1968,6 +1969,13 @@ func (x *Condition) GetLockTokens() [][]byte {
 		return x.LockTokens
 	}
 	return nil
+}
+
+func (x *Condition) GetIfSeq() uint64 {
+	if x != nil {
+		return x.IfSeq
+	}
+	return 0
 }
 
 type Limits struct {
@@ -5157,12 +5165,13 @@ const file_index_proto_rawDesc = "" +
 	"\x06UPLOAD\x10\x03\x12\n" +
 	"\n" +
 	"\x06BUCKET\x10\x04\x12\v\n" +
-	"\aEXTENTS\x10\x05\"k\n" +
+	"\aEXTENTS\x10\x05\"\x82\x01\n" +
 	"\tCondition\x12\x19\n" +
 	"\bif_match\x18\x01 \x03(\fR\aifMatch\x12\"\n" +
 	"\rif_none_match\x18\x02 \x03(\fR\vifNoneMatch\x12\x1f\n" +
 	"\vlock_tokens\x18\x03 \x03(\fR\n" +
-	"lockTokens\"8\n" +
+	"lockTokens\x12\x15\n" +
+	"\x06if_seq\x18\x04 \x01(\x04R\x05ifSeq\"8\n" +
 	"\x06Limits\x12\x14\n" +
 	"\x05bytes\x18\x01 \x01(\x03R\x05bytes\x12\x18\n" +
 	"\aobjects\x18\x02 \x01(\x03R\aobjects\"\xd7\x02\n" +

@@ -89,7 +89,11 @@ func inBucket[P interface{ GetBucket() uint64 }](
 ) (*indexpb.Result, error) {
 	return tx.WithBucket(id.Bucket(p.GetBucket()), func() (*indexpb.Result, error) {
 		c := &change{rows: rows{engine.View{Rows: tx.Rows}}, tx: tx, bucket: tx.Bucket(), state: tx.State()}
-		return run(c, p)
+		result, err := run(c, p)
+		if err == nil && result.GetCode() == uint32(engine.OK) && c.locks != nil && int64(len(c.locks)) < c.state.FileLocks {
+			err = c.dropFileLocks(nil) // some have ended
+		}
+		return result, err
 	})
 }
 

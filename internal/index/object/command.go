@@ -219,11 +219,12 @@ func versionIDToPB(v *id.Version) []byte {
 }
 
 func conditionToPB(c Condition) *indexpb.Condition {
-	if len(c.IfMatch)+len(c.IfNoneMatch)+len(c.LockTokens) == 0 {
+	if len(c.IfMatch)+len(c.IfNoneMatch)+len(c.LockTokens) == 0 && c.IfSeq == 0 {
 		return nil
 	}
 	return &indexpb.Condition{
 		IfMatch: bytesOf(c.IfMatch), IfNoneMatch: bytesOf(c.IfNoneMatch), LockTokens: bytesOf(c.LockTokens),
+		IfSeq: c.IfSeq,
 	}
 }
 

@@ -20,6 +20,9 @@ func check(p *indexpb.Condition, current *indexpb.Record) engine.Code {
 			return engine.PreconditionFailed
 		}
 	}
+	if p.GetIfSeq() != 0 && p.GetIfSeq() != current.GetSeq() {
+		return engine.PreconditionFailed
+	}
 	if len(p.GetIfNoneMatch()) > 0 && current != nil {
 		if anyTag(p.GetIfNoneMatch(), func(tag []byte) bool { return weakEqual(tag, current.Etag) }) {
 			return engine.PreconditionFailed

@@ -129,9 +129,9 @@ func (r rows) fileLocks(b id.Bucket, count int64) (all []FileLock, err error) {
 	return all, err
 }
 
-// hasEnded goes by the leader's clock. While the leader knows no time, no lock ends.
+// hasEnded goes by the leader's clock, and by the proposer's while the leader knows no time.
 func (c *change) hasEnded(l FileLock) bool {
-	return engine.Millis(l.Ends) <= cmp.Or(c.tx.Time(), c.tx.NotAfter(c.tx.Origin().GetTime()))
+	return engine.Millis(l.Ends) <= cmp.Or(c.tx.Time(), c.tx.Origin().GetTime())
 }
 
 // readFileLocks reads those that are in force, once for a command.

@@ -139,6 +139,8 @@ type Condition struct {
 	IfNoneMatch []string
 	// LockTokens are those of the file locks that the writer holds.
 	LockTokens []string
+	// IfSeq is the place that the present version must have; 0: any. It needs format.Four.
+	IfSeq uint64
 }
 
 // Put writes a version.

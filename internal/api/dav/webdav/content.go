@@ -100,7 +100,7 @@ func (c *call) put(ctx context.Context) error {
 		return err
 	}
 	etag, placeholder := "", c.tree.IsPlaceholder(c.info) && s.Size != 0
-	body := &upload{body: c.Body, holds: func() error { return c.Holds(ctx) }, began: time.Now()}
+	body := c.body
 	switch err = c.tree.MaySave(ctx, s); {
 	case err != nil:
 	case offset == whole && s.Size >= 0:
@@ -108,7 +108,11 @@ func (c *call) put(ctx context.Context) error {
 	default:
 		etag, err = c.putDraft(ctx, s, body, offset)
 	}
-	failed := body.broken || errors.Is(err, store.ErrQuota) || errors.Is(err, store.ErrSizeMismatch)
+	if body.broken && offset == whole {
+		_ = c.tree.NoteReplacing(context.WithoutCancel(ctx), c.info) // nobody is there to be told
+	}
+	failed := body.broken || errors.Is(err, store.ErrQuota) || errors.Is(err, store.ErrSizeMismatch) ||
+		errors.Is(err, store.ErrNoSpace) || errors.Is(err, store.ErrTooLarge)
 	// Other programs mean the empty files that they write, so these stay until they are replaced.
 	if placeholder && (failed && (c.isFinder() || c.isExplorer()) || err == nil && etag != c.info.ETag) {
 		c.tree.DropPlaceholder(ctx, c.info)
@@ -144,6 +148,7 @@ func (c *call) offset(s *files.Saving) (int64, error) {
 	first, hasFirst := content.ParseDigits(from)
 	last, hasLast := content.ParseDigits(to)
 	switch {
+	case hasFirst && first > size && c.Method == http.MethodPut: // it resumes an upload that was not kept
 	case from == "" && hasLast && last <= size:
 		return size - last, nil
 	case hasFirst && to == "":
@@ -160,12 +165,7 @@ func (c *call) putDraft(ctx context.Context, s *files.Saving, body io.Reader, of
 	if err := c.Take(copyBytes); err != nil {
 		return "", err
 	}
-	if offset != whole { // of two ranges at once one is refused, and none is lost
-		s.Condition = c.info.Unchanged()
-	}
-	d := c.tree.NewDraft(*s, func(ctx context.Context) (*files.Tree, error) {
-		return c.files.Open(ctx, c.Person, c.tree.Bucket.Name, c.how)
-	})
+	d := c.tree.NewDraft(*s, c.reopen)
 	defer d.Close(ctx)
 	var err error
 	if offset == whole {
@@ -192,9 +192,9 @@ func (c *call) putDraft(ctx context.Context, s *files.Saving, body io.Reader, of
 	return d.Commit(ctx)
 }
 
-// upload is a body that ends well only if the login still holds then.
+// upload is a body that ends well only if the person can still open the bucket then.
 type upload struct {
-	body   io.Reader
+	io.ReadCloser
 	holds  func() error
 	began  time.Time
 	broken bool
@@ -202,7 +202,7 @@ type upload struct {
 
 // Read implements io.Reader.
 func (u *upload) Read(p []byte) (int, error) {
-	n, err := u.body.Read(p)
+	n, err := u.ReadCloser.Read(p)
 	switch {
 	case !errors.Is(err, io.EOF):
 		u.broken = err != nil

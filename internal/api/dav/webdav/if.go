@@ -77,12 +77,6 @@ func tokensOf(lists []list) (tokens []string) {
 	return tokens
 }
 
-func namesETag(lists []list) bool {
-	return slices.ContainsFunc(lists, func(l list) bool {
-		return slices.ContainsFunc(l.all, func(s state) bool { return s.isETag })
-	})
-}
-
 func (c *call) checkIf(ctx context.Context) (err error) {
 	for _, l := range c.lists {
 		r := c.resource

@@ -39,7 +39,7 @@ func (c *call) mkcol(ctx context.Context) error {
 // delete deletes a file, or a folder with all that is in it (§9.6).
 func (c *call) delete(ctx context.Context) error {
 	switch depth, _ := c.Depth(dav.Infinity); {
-	case c.shown() == nil:
+	case c.shown() == nil, strings.HasSuffix(c.URL.Path, "/") && !files.IsFolder(c.path):
 		return dav.ErrNotFound
 	case c.path == "":
 		return errTop
@@ -76,6 +76,9 @@ func (c *call) transfer(ctx context.Context) error {
 	x.Into, x.To, x.Replace, x.Shallow = to.tree, strings.TrimSuffix(to.path, "/"), to.info, depth == 0
 	if files.IsFolder(c.path) {
 		x.To += "/"
+	}
+	if len(c.lists) > 0 && !files.IsFolder(to.path) {
+		x.Condition = to.info.Unchanged()
 	}
 	if tags := c.condition().IfMatch; len(tags) > 0 {
 		x.ETag = tags[0]

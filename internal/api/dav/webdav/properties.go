@@ -22,6 +22,8 @@ const (
 	nsWindows = "urn:schemas-microsoft-com:"
 	// windowsModified is how Explorer sets the date of a file.
 	windowsModified = "Win32LastModifiedTime"
+	// locksShown is how many of its shared locks a resource tells of.
+	locksShown = 16
 	// pageBytes is the memory that a page of a listing is counted as.
 	pageBytes = 256 << 10
 )
@@ -197,7 +199,7 @@ func (l *listing) property(i *files.Info, url string, name xml.Name) (*dav.Eleme
 			e.Children = append(e.Children, entry)
 		}
 	case name.Local == "lockdiscovery":
-		for n := 0; l.in != nil && n < len(l.in.locks); n++ {
+		for n := 0; l.in != nil && n < len(l.in.locks) && len(e.Children) < locksShown; n++ {
 			if l.in.locks[n].Covers(i.Path) {
 				e.Children = append(e.Children, l.in.activeLock(&l.in.locks[n]))
 			}

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"net/http"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
@@ -64,6 +65,7 @@ type call struct {
 	how       files.Request
 	trees     []*files.Tree // that it has opened
 	lists     []list        // of its If header
+	body      *upload
 }
 
 // resource is what a URL names in a bucket.
@@ -110,7 +112,24 @@ func (c *call) serve(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	c.body = &upload{ReadCloser: c.Body, began: time.Now(), holds: func() error {
+		t, err := c.reopen(ctx)
+		if err == nil {
+			t.Close()
+		}
+		return err
+	}}
+	c.Body = c.body
 	return method(c, ctx)
+}
+
+// reopen opens the bucket of the request anew, if the person still may.
+func (c *call) reopen(ctx context.Context) (*files.Tree, error) {
+	p, err := c.PersonNow(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return c.files.Open(ctx, p, c.tree.Bucket.Name, c.how)
 }
 
 // find looks up the path of a URL. It is files.ErrNotFound outside of the person's buckets.
@@ -135,7 +154,13 @@ func (c *call) find(ctx context.Context, urlPath string) (r *resource, err error
 			return nil, err
 		}
 	}
-	if r.info, err = r.tree.Stat(ctx, r.path); r.info != nil {
+	if strings.HasSuffix(urlPath, "/") && r.path != "" { // S3 can make a file and a folder of one name
+		r.info, err = r.tree.Stat(ctx, r.path+"/")
+	}
+	if r.info == nil && err == nil {
+		r.info, err = r.tree.Stat(ctx, r.path)
+	}
+	if r.info != nil {
 		r.path = r.info.Path
 	}
 	return r, err
@@ -221,7 +246,7 @@ func (c *call) etag() string {
 
 // condition makes sure that what the request's conditions were held against is still so when its change commits.
 func (c *call) condition() object.Condition {
-	conditional := c.Header.Get("If-Match")+c.Header.Get("If-None-Match") != "" || namesETag(c.lists)
+	conditional := c.Header.Get("If-Match")+c.Header.Get("If-None-Match") != "" || len(c.lists) > 0
 	if !conditional || files.IsFolder(c.path) {
 		return object.Condition{}
 	}
@@ -240,6 +265,7 @@ var refusals = []struct {
 	{files.ErrNoFolder, dav.Refuse(http.StatusConflict, "The folder for this does not exist.")},
 	{files.ErrPath, dav.Refuse(http.StatusForbidden, "This name or place is not possible.")},
 	{files.ErrTooMany, dav.Refuse(http.StatusInsufficientStorage, "Too many files are locked.")},
+	{files.ErrResume, dav.Refuse(http.StatusConflict, "The upload that broke off was not kept. Send the whole file.")},
 	{files.ErrOffset, errRange},
 	{store.ErrNoSpace, dav.Refuse(http.StatusInsufficientStorage, "The disks are full.")},
 	{store.ErrSizeMismatch, dav.Refuse(http.StatusBadRequest, "The content does not have the announced length.")},

@@ -352,6 +352,59 @@ func TestLimitsGetAClearAnswer(t *testing.T) {
 	c.has(c.do(207, "PROPPATCH adas/f", setting("<Z:b/><D:getetag/>")), "403 Forbidden", "424 Failed")
 }
 
+func TestRepeatedMoveKeepsWhatHasArrived(t *testing.T) {
+	c := newClient(t)
+	limit := func(n int64) {
+		c.Must(c.Parts.Catalog.SetLimits(t.Context(), c.Tree().Bucket.ID, catalog.Limits{Objects: n}))
+	}
+	c.do(201, "MKCOL more/a", "")
+	c.do(201, "PUT more/a/f", "1")
+	limit(1)
+	c.do(507, "MOVE more/a", "", to("adas/b"))
+	c.Stores("b/f=1")
+	limit(2)
+	c.do(204, "MOVE more/a", "", to("adas/b"))
+	c.do(201, "MOVE adas/b", "", to("adas/c")) // with a full quota
+	c.Stores("c/= c/f=1")
+}
+
+func TestCrossingMovesLeaveAFile(t *testing.T) {
+	c := newClient(t)
+	c.do(201, "PUT adas/a", "1")
+	first, err := c.Tree().File(t.Context(), "a", nil)
+	c.Must(err)
+	defer first.Close()
+	c.do(201, "COPY adas/a", "", to("adas/b")) // the first step of one move
+	c.do(204, "MOVE adas/b", "", to("adas/a"))
+	second := store.DeleteOptions{Key: "a"}
+	second.Condition.IfSeq = first.Seq
+	c.Parts.DeleteObject(t.Context(), c.Tree().Bucket, second)
+	c.Stores("a=1 [a=1]")
+}
+
+func TestDoubtfulRequestsSpoilNothing(t *testing.T) {
+	c := newClient(t)
+	c.do(201, "PUT adas/C", "old")
+	c.stream(400, "PUT adas/C", broken("new"))
+	c.do(409, "PUT adas/C", "er", "Content-Range: bytes 3-4/5")
+	c.do(416, "PUT adas/other", "er", "Content-Range: bytes 3-4/5")
+	c.Must(c.Tree().Put(t.Context(), files.Source{Path: "C/"}, nil))
+	c.do(400, "MOVE adas/C/", "", "Destination: /files/adas/C#.txt")
+	c.do(204, "DELETE adas/C/", "")
+	c.do(404, "DELETE adas/C/", "")
+	c.do(400, "PROPPATCH adas/C", setting("<Z:a>"+strings.Repeat("<Z:b/>", 20_000)+"</Z:a>"))
+	holding, ending := c.lock("adas/C")
+	c.stream(412, "PUT adas/C", meanwhile(func() {
+		c.do(204, "UNLOCK adas/C", "", ending)
+		c.do(204, "PUT adas/C", "later")
+	}), holding)
+	c.Stores("C=later [C=old] [C/=]")
+	c.stream(404, "PUT choir/f", io.MultiReader(meanwhile(func() {
+		c.Must(c.People.Leave(t.Context(), filestest.Operator, c.Ada.ID, c.Ada.Groups[0]))
+		time.Sleep(time.Second)
+	}), chunked("x")), "X-Expected-Entity-Length: 1")
+}
+
 func FuzzIfHeader(f *testing.F) {
 	f.Add(`</files/a> (<opaquelocktoken:1> ["x"]) (Not <DAV:no-lock>)`)
 	f.Fuzz(func(t *testing.T, header string) {
