@@ -180,6 +180,9 @@ func sendContent(c *call) error {
 	if until, ok := content.ParseDigits(c.param("until")); ok && c.server.o.Now().Unix() > until { // the token covers it
 		return files.ErrNoPass
 	}
+	if c.param("document") != "" {
+		return c.sendDocument()
+	}
 	if c.param("mail") != "" {
 		return c.sendLetterPart()
 	}
