@@ -109,7 +109,11 @@ func (c *Collection) permit(t *step, need Right) (*head, error) {
 		return nil, ErrDenied
 	}
 	h := t.byID(c.ID)
-	r, err := t.s.rightOf(c.home.Person, t.owner, h)
+	now, err := t.s.owner(c.home.Person.ID)
+	if err != nil {
+		return nil, err
+	}
+	r, err := t.s.rightOf(now.person, t.owner, h)
 	if r < need {
 		return nil, cmp.Or(err, ErrNotFound)
 	}

@@ -338,6 +338,24 @@ func (s *Service) Published(ctx context.Context, owner, name string) (*Collectio
 	return h.shown(a, a.byName(Calendar, name), func(s *sharing) bool { return s.Public })
 }
 
+// OfGroup opens a calendar of a group as if it were public. The caller knows that who looks after the group wants so.
+func (s *Service) OfGroup(ctx context.Context, group, collection string) (*Collection, error) {
+	h, err := s.stranger(ctx)
+	if err != nil {
+		return nil, err
+	}
+	o, err := s.owner(group)
+	if err != nil || !o.IsGroup() {
+		return nil, cmp.Or(err, ErrNotFound)
+	}
+	a, err := h.account(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	one := a.byID(collection)
+	return h.shown(a, one, func(*sharing) bool { return one.Kind == Calendar })
+}
+
 // shown opens a calendar for a stranger, if its sharing allows that.
 func (h *Home) shown(a *account, one *head, allows func(*sharing) bool) (*Collection, error) {
 	if !one.live() || one.Private || !a.owner.active() {

@@ -265,24 +265,29 @@ func (s *Service) drain(ctx context.Context, person string) {
 		}
 		s.mu.Unlock()
 		for _, collection := range hers {
-			s.warn(ctx, s.tell(ctx, person, collection))
+			sent, err := s.tell(ctx, person, collection)
+			s.warn(ctx, err)
+			select { // she names the addresses: more than a message a second could be aimed at somebody
+			case <-ctx.Done():
+			case <-time.After(time.Duration(sent) * pause):
+			}
 		}
 	}
 }
 
 // tell sends to each device of a person whose login and right still hold, and forgets the others.
-func (s *Service) tell(ctx context.Context, person, collection string) error {
+func (s *Service) tell(ctx context.Context, person, collection string) (sent int, _ error) {
 	if err := s.sending.Acquire(ctx, 1); err != nil {
-		return err
+		return sent, err
 	}
 	defer s.sending.Release(1)
 	p, err := s.partition(ctx)
 	if err != nil {
-		return err
+		return sent, err
 	}
 	one, _, err := record.Read[subscriber](ctx, p, collection+"/"+person)
 	if err != nil {
-		return err
+		return sent, err
 	}
 	for _, d := range slices.DeleteFunc(one.Devices, s.expired) {
 		keep := false
@@ -291,14 +296,15 @@ func (s *Service) tell(ctx context.Context, person, collection string) error {
 			keep, err = s.o.MayRead(ctx, person, one.Owner, collection)
 		}
 		if err == nil && keep {
+			sent++
 			keep, err = s.send(ctx, &d.Subscription, Topic(collection))
 		}
 		if err == nil && !keep || errors.Is(err, people.ErrRefused) {
 			err = s.Unsubscribe(ctx, person, collection, d.ID())
 		}
 		if err != nil && !errors.Is(err, calendar.ErrNotFound) {
-			return err
+			return sent, err
 		}
 	}
-	return nil
+	return sent, nil
 }
