@@ -50,6 +50,9 @@ func (t *Step) Parties(ctx context.Context) (all []*Party, err error) {
 }
 
 func (t *Step) partiesOf(ctx context.Context, personID string) (all []*Party, err error) {
+	if personID == "" {
+		return nil, nil
+	}
 	err = Each(ctx, t, personKeys+personID+"/", func(key string, _ *struct{}) error {
 		p, err := t.Party(ctx, path.Base(key))
 		all = append(all, p)

@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -72,13 +73,14 @@ type Options struct {
 type Service struct {
 	Options
 	// turn lines up this node's steps, which would only undo each other's work.
-	turn *semaphore.Weighted
+	turn    *semaphore.Weighted
+	figures atomic.Pointer[countedFigures]
 }
 
 // New makes the service.
 func New(o Options) *Service {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	return &Service{o, semaphore.NewWeighted(1)}
+	return &Service{Options: o, turn: semaphore.NewWeighted(1)}
 }
 
 // Office is a task that the association has given to somebody.

@@ -128,7 +128,12 @@ func Get[T any](ctx context.Context, t *Step, key string) (*T, error) {
 
 // Each visits the records whose keys begin with a prefix, in their order, and last those that the step has written.
 func Each[T any](ctx context.Context, t *Step, prefix string, visit func(key string, record *T) error) error {
-	written := maps.Clone(t.written)
+	written := map[string][]byte{}
+	for key, raw := range t.written {
+		if strings.HasPrefix(key, prefix) {
+			written[key] = raw
+		}
+	}
 	err := record.Each(ctx, t.items, prefix, func(key string, one *T) error {
 		if _, replaced := written[key]; replaced {
 			return nil
@@ -136,7 +141,7 @@ func Each[T any](ctx context.Context, t *Step, prefix string, visit func(key str
 		return visit(key, one)
 	})
 	for _, key := range slices.Sorted(maps.Keys(written)) {
-		if err == nil && written[key] != nil && strings.HasPrefix(key, prefix) {
+		if err == nil && written[key] != nil {
 			var one *T
 			if one, err = record.Decode[T](written[key], key); err == nil {
 				err = visit(key, one)

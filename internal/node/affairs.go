@@ -1,10 +1,13 @@
 package node
 
 import (
+	"context"
+	"errors"
 	"time"
 
 	"grange/internal/api/console"
 	"grange/internal/association"
+	"grange/internal/backup"
 	"grange/internal/worker"
 )
 
@@ -21,4 +24,17 @@ func (n *node) reminderTask() worker.Spec {
 		Name: "reminders", Description: "Reminds members and users of their dues", Interval: 3 * time.Hour, Tranquility: 1,
 		Step: n.forAllNodes(n.affairs.Remind),
 	}
+}
+
+// operations counts the troubles of which alerts have told. Without a target for alerts nobody records any.
+func (n *node) operations(ctx context.Context) (o console.Operations, _ error) {
+	last, err := backup.LastOf(n.catalog.View())
+	if last != nil {
+		o.LastBackup = last.Ended
+	}
+	targets, failure := n.alerts.Targets(ctx)
+	if len(targets) > 0 {
+		o.Incidents = new(len(n.alerts.Troubles()))
+	}
+	return o, errors.Join(err, failure)
 }

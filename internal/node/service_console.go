@@ -65,7 +65,7 @@ func (n *node) openConsole(context.Context) error {
 		People: n.people, Hosts: n.hosts, Association: n.c.ConsoleName, URL: n.consoleURL(), Programs: n.programs(),
 		Browsers: browsers, Logger: n.log, RequestsMax: n.budget.requests, Events: n.consoleEvents(), Tracer: n.tracer,
 		Now: n.clocks.agreed, ContentHost: n.contentHost(), Files: n.files, Web: n.membersWeb(), S3: n.membersS3(),
-		Mail: n.webmail, Calendars: n.calendars, Affairs: n.affairs, Devices: n.membersDevices(),
+		Mail: n.webmail, Calendars: n.calendars, Affairs: n.affairs, Operations: n.operations, Devices: n.membersDevices(),
 	})
 	if err != nil {
 		return err

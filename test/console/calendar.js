@@ -2,7 +2,7 @@
 "use strict";
 
 const assert = require("node:assert/strict");
-const { downloaded, follow, logIn, look, machine, places, press, run, sees } = require("./look.js");
+const { confirm, downloaded, follow, logIn, look, machine, places, press, run, sees, send } = require("./look.js");
 
 const month = `${new Date().getFullYear() + (new Date().getMonth() < 6 ? 0 : 1)}-${new Date().getMonth() < 6 ? 10 : "03"}`;
 const day = (page, n) => page.locator(`[data-day="${month}-${n}"]`);
@@ -11,15 +11,6 @@ const show = (page, view) => visit(page, `/calendar?view=${view}&day=${month}-15
 const file = (name, text) => ({ name, mimeType: `text/${name.endsWith("ics") ? "calendar" : "vcard"}`, buffer: Buffer.from(text) });
 const ics = (events) => `BEGIN:VCALENDAR\nVERSION:2.0\n${events.map((e) => `BEGIN:VEVENT\n${e}\nEND:VEVENT\n`).join("")}END:VCALENDAR\n`;
 const date = (n) => month.replace("-", "") + n;
-
-async function send(page, button) {
-  await Promise.all([page.waitForEvent("load"), press(page, button)]);
-}
-
-async function confirm(page, button) {
-  await page.getByRole("button", { name: button, exact: true }).first().click();
-  await Promise.all([page.waitForEvent("load"), page.locator(":popover-open .danger").click()]);
-}
 
 async function plan(page, n, title, more) {
   await show(page, "month");

@@ -53,6 +53,15 @@ async function downloaded(page, click) {
   return fs.readFileSync(await download.path(), "utf8");
 }
 
+async function send(page, button) {
+  await Promise.all([page.waitForEvent("load"), press(page, button)]);
+}
+
+async function confirm(page, button) {
+  await page.getByRole("button", { name: button, exact: true }).first().click();
+  await Promise.all([page.waitForEvent("load"), page.locator(":popover-open .danger").click()]);
+}
+
 // machine has the test "kill" or "start" a node of its cluster.
 async function machine(verb, name) {
   const answer = await fetch(`${places.control}/${verb}/${name}`, { method: "POST" });
@@ -93,4 +102,6 @@ async function run(story) {
   }
 }
 
-module.exports = { downloaded, follow, heading, logIn, look, machine, password, pictures, places, press, run, sees };
+module.exports = {
+  confirm, downloaded, follow, heading, logIn, look, machine, password, pictures, places, press, run, sees, send,
+};

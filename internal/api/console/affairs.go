@@ -19,6 +19,7 @@ import (
 const ourAffairs = access.PeopleReadGroups
 
 var affairsRoutes = slices.Concat(
+	membershipRoutes, registerRoutes, circleRoutes,
 	[]*route{
 		page("/affairs", ourAffairs, inAffairs(showAffairs)),
 		form("/affairs", "", ourAffairs, inAffairs(changeProfile)).afterLogin(), // it says where money goes

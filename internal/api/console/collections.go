@@ -5,9 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"html"
 	"io"
-	"mime/multipart"
 	"net/http"
 	"net/url"
 	"slices"
@@ -253,8 +251,7 @@ type collectionPage struct {
 
 // Snippet shows the calendar on a home page.
 func (p *collectionPage) Snippet() string {
-	return fmt.Sprintf(`<iframe src="%s.html" title="%s" width="100%%" height="500" style="border:0"></iframe>`,
-		html.EscapeString(p.Public), html.EscapeString(p.In.Title()))
+	return frameFor(p.Public+".html", p.In.Title())
 }
 
 // ZoneName is that of the calendar, or for one that has none, hers.
@@ -315,25 +312,34 @@ func shareCollection(c *call, s *shelf) (err error) {
 }
 
 func importCollection(c *call, s *shelf) error {
-	var n calendar.Imported
-	err := c.receiveParts(func(form *multipart.Reader) error {
-		part, err := form.NextPart()
-		if err == nil && part.FormName() == tokenField {
-			part, err = form.NextPart()
+	return c.receiveFile(calendar.ImportMax, func(data []byte) error {
+		n, err := s.In.Import(c.ctx, data)
+		if err != nil || n == (calendar.Imported{}) {
+			return cmp.Or(err, ical.ErrSyntax)
 		}
-		if err != nil {
-			return errBody
-		}
-		data, err := io.ReadAll(c.share.Reader(io.LimitReader(incoming{part}, calendar.ImportMax+1)))
-		if err == nil {
-			n, err = s.In.Import(c.ctx, data)
-		}
+		return c.leadTo(s.About("/settings", "done", n.Stored, "skipped", n.Refused))
+	})
+}
+
+// receiveFile reads the file of a form into memory. Of one that has more than so many bytes it reads one more.
+func (c *call) receiveFile(most int64, use func(data []byte) error) error {
+	var data []byte
+	err := c.receiveForm(func(_ string, file io.Reader) (err error) {
+		data, err = io.ReadAll(c.share.Reader(io.LimitReader(file, most+1)))
 		return err
 	})
-	if err != nil || n == (calendar.Imported{}) {
-		return cmp.Or(err, ical.ErrSyntax)
+	if err != nil {
+		return err
 	}
-	return c.leadTo(s.About("/settings", "done", n.Stored, "skipped", n.Refused))
+	return use(data)
+}
+
+// pageFrom is so many of a list, and where the next page begins; 0: there is none.
+func pageFrom[T any](all []T, from, most int) (page []T, next int) {
+	if page = all[min(from, len(all)):]; len(page) > most {
+		return page[:most], from + most
+	}
+	return page, 0
 }
 
 func exportCollection(c *call, s *shelf) error {

@@ -28,14 +28,13 @@ func showContacts(c *call, s *shelf) error {
 	if err != nil {
 		return err
 	}
-	from := min(c.position("from"), len(all))
-	to := min(from+contactsPage, len(all))
+	some, next := pageFrom(all, c.position("from"), contactsPage)
 	return c.show("contacts", struct {
 		*shelf
-		Query       string
-		Contacts    []*calendar.Contact
-		Next, Total int
-	}{s, c.param("q"), all[from:to], to, len(all)})
+		Query    string
+		Contacts []*calendar.Contact
+		Next     int
+	}{s, c.param("q"), some, next})
 }
 
 func showDoubles(c *call, s *shelf) error {

@@ -2,6 +2,7 @@ package console
 
 import (
 	"archive/zip"
+	"cmp"
 	"errors"
 	"io"
 	"log/slog"
@@ -42,7 +43,7 @@ func (c *call) sealedExport() func(*zip.Writer) error {
 		if err == nil && c.server.o.Calendars != nil {
 			err = c.exportCollections(archive)
 		}
-		return err
+		return cmp.Or(err, c.exportMembership(archive))
 	}
 }
 

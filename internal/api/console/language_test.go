@@ -84,6 +84,7 @@ func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
 		"role.": constants(t, "../../mailbox", "Role"), "rule.": constants(t, "../../mailbox/filter", "Field"),
 		"import.": constants(t, "../../mailbox/migrate", "State"),
 		"office.": constants(t, "../../association", "Office"), "status.": constants(t, "../../association", "Status"),
+		"statuses.":     constants(t, "../../association", "Status"),
 		"site.refused.": constants(t, "../../site", "Code"),
 		"state.":        {string(people.Suspended), string(people.Leaving), string(people.Erased)},
 	} {

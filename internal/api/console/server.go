@@ -48,6 +48,8 @@ type Options struct {
 	Calendars *calendar.Service
 	// Affairs is nil where there are no pages for those of the association.
 	Affairs *association.Service
+	// Operations are for its public figures. Default: nothing is known.
+	Operations func(context.Context) (Operations, error)
 	// Hosts of programs without a login of their own lead people here.
 	Hosts *identity.Hosts
 	// Programs say, for each purpose of app passwords, what people enter in their programs. Passwords can be made for

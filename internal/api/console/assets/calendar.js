@@ -8,7 +8,7 @@ const zone = `grange-zone=${Intl.DateTimeFormat().resolvedOptions().timeZone}`;
 const told = () => document.cookie.split("; ").includes(zone);
 if (!told()) {
   document.cookie = `${zone}; path=/; max-age=31536000; samesite=lax`;
-  if (told() && !document.querySelector("[role=alert]")) location.reload();
+  if (told() && location.pathname.startsWith("/calendar") && !document.querySelector("[role=alert]")) location.reload();
 }
 document.getElementById("zones")?.append(...Intl.supportedValuesOf("timeZone").map((name) => new Option(name)));
 

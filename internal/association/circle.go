@@ -1,0 +1,155 @@
+package association
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"grange/internal/access"
+	"grange/internal/people"
+	"grange/internal/phrase"
+)
+
+const (
+	circleKeys = "circle/" // group
+	noteKeys   = "note/"   // group, day, id
+
+	notesMax = 2000 // of a circle
+	// noteBytesMax is what the documents of a circle take together. They count for nobody's quota.
+	noteBytesMax = 1 << 30
+)
+
+// Circle is a group that does a part of the association's work. Everybody with a login can read about it.
+type Circle struct {
+	Group *people.Group `json:"-"`
+	// Contact is the id of who can be asked.
+	Contact string `json:"contact"`
+	// Calendar is the id of one of the group, whose next event is the next meeting. Without one, that is Next at Place.
+	Calendar string `json:"calendar,omitempty"`
+	Next     Day    `json:"next,omitempty"`
+	Place    string `json:"place,omitempty"`
+}
+
+// Note is a decision of a circle, or a document such as its minutes.
+type Note struct {
+	ID       string    `json:"id"`
+	Day      Day       `json:"day"`
+	By       string    `json:"by"` // the id of a person
+	Text     string    `json:"text"`
+	Document *Document `json:"document,omitempty"`
+	// Withdrawn is the id of who has struck it out. Its document is deleted then, and its text stays.
+	Withdrawn string `json:"withdrawn,omitempty"`
+}
+
+func (n *Note) key(group string) string { return noteKeys + group + "/" + string(n.Day) + "/" + n.ID }
+
+// Circles lists them by title.
+func (s *Service) Circles(ctx context.Context) ([]*Circle, error) {
+	return viewed(ctx, s, func(t *Step) (all []*Circle, err error) {
+		err = Each(ctx, t, circleKeys, func(key string, c *Circle) (err error) {
+			if c.Group, err = (people.Snapshot{View: s.Catalog.View()}).Group(key[len(circleKeys):]); err == nil {
+				all = append(all, c)
+			} else if !errors.Is(err, people.ErrNotFound) {
+				return err
+			}
+			return nil
+		})
+		slices.SortFunc(all, func(a, b *Circle) int { return cmp.Compare(a.Group.Label(), b.Group.Label()) })
+		return all, err
+	})
+}
+
+// Leads tells whether somebody decides about the circle of a group: who looks after it, or presides.
+func (s *Settings) Leads(p *people.Person, g *people.Group) bool {
+	return slices.Contains(g.Managers, p.ID) || s.Allows(p, access.AssociationPreside)
+}
+
+// SetCircle makes a group a circle, or changes it; with nil it is none any more, and its notes are kept. Only who looks
+// after the group can have one of its calendars shown.
+func (s *Service) SetCircle(ctx context.Context, by *people.Person, g *people.Group, c *Circle) error {
+	return s.Change(ctx, Affairs, func(t *Step) error {
+		was, err := Get[Circle](ctx, t, circleKeys+g.ID)
+		switch Put(t, circleKeys+g.ID, c); {
+		case err != nil && !errors.Is(err, ErrNotFound):
+			return err
+		case !t.Settings.Leads(by, g):
+			return ErrDenied
+		case c == nil:
+			return nil
+		case c.Calendar != "" && c.Calendar != cmp.Or(was, &Circle{}).Calendar && !slices.Contains(g.Managers, by.ID):
+			return ErrDenied
+		}
+		return CheckTexts(200, c.Contact, c.Calendar, c.Place)
+	})
+}
+
+func (t *Step) notes(ctx context.Context, group string) (all []*Note, err error) {
+	if _, err := Get[Circle](ctx, t, circleKeys+group); err != nil {
+		return nil, err
+	}
+	err = Each(ctx, t, noteKeys+group+"/", func(_ string, n *Note) error {
+		all = append(all, n)
+		return nil
+	})
+	slices.Reverse(all)
+	return all, err
+}
+
+// Notes lists those of a circle, the latest first.
+func (s *Service) Notes(ctx context.Context, group string) ([]*Note, error) {
+	return viewed(ctx, s, func(t *Step) ([]*Note, error) { return t.notes(ctx, group) })
+}
+
+// AddNote has a member of a circle add one under an id from NewID, once. A document that is not taken is deleted.
+func (s *Service) AddNote(ctx context.Context, by *people.Person, group string, n Note) error {
+	n.By, n.Withdrawn = by.ID, ""
+	taken := false
+	err := s.Change(ctx, Affairs, func(t *Step) error {
+		all, err := t.notes(ctx, group)
+		var bytes int64
+		for _, one := range append(all, &n) {
+			bytes += cmp.Or(one.Document, &Document{}).Size
+		}
+		switch err = cmp.Or(err, CheckTexts(2000, n.Text)); {
+		case !by.Belongs(group) || !isID(n.ID):
+			return ErrDenied
+		case n.Text == "" || n.Day == "":
+			return Refuse(phrase.New("affairs.name"))
+		case len(all) >= notesMax || bytes > noteBytesMax:
+			return Refuse(phrase.New("affairs.too-many"))
+		case err != nil || slices.ContainsFunc(all, func(one *Note) bool { return one.ID == n.ID }):
+			return err
+		}
+		Put(t, n.key(group), &n)
+		taken = true // or it may be, whatever the store answers
+		return nil
+	})
+	if !taken && n.Document != nil {
+		return errors.Join(err, s.DeleteDocument(ctx, *n.Document))
+	}
+	return err
+}
+
+// WithdrawNote has its author, or who leads the circle, strike one out.
+func (s *Service) WithdrawNote(ctx context.Context, by *people.Person, g *people.Group, id string) error {
+	var document *Document
+	err := s.Change(ctx, Affairs, func(t *Step) error {
+		all, err := t.notes(ctx, g.ID)
+		i := slices.IndexFunc(all, func(n *Note) bool { return n.ID == id })
+		if i < 0 || err != nil {
+			return cmp.Or(err, ErrNotFound)
+		}
+		n := all[i]
+		if (n.By != by.ID || !by.Belongs(g.ID)) && !t.Settings.Leads(by, g) {
+			return ErrDenied
+		}
+		document, n.Document, n.Withdrawn = n.Document, nil, cmp.Or(n.Withdrawn, by.ID)
+		Put(t, n.key(g.ID), n)
+		return nil
+	})
+	if err != nil || document == nil {
+		return err
+	}
+	return s.DeleteDocument(ctx, *document)
+}

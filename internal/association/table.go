@@ -1,0 +1,84 @@
+package association
+
+import (
+	"bytes"
+	"encoding/csv"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+
+	"grange/internal/phrase"
+)
+
+// Bounds of a CSV file.
+const (
+	CSVMax     = 4 << 20 // bytes
+	csvRowsMax = 20_000
+)
+
+// formulaMarks begin a cell that a spreadsheet would run.
+const formulaMarks = "=+-@\t\r"
+
+// Row is one of a CSV file, without blanks around its cells.
+type Row struct {
+	Line  int
+	Cells []string
+}
+
+// Blame names the line in a refusal.
+func (r Row) Blame(err error) error {
+	if e, ok := errors.AsType[*RefusedError](err); ok {
+		return Refuse(phrase.New("affairs.line", r.Line, e.Why))
+	}
+	return err
+}
+
+// ReadTable reads the rows that are not empty, as spreadsheets write them: UTF-8 or Windows-1252, with commas,
+// semicolons or tabs.
+func ReadTable(data []byte) (rows []Row, _ error) {
+	if len(data) > CSVMax {
+		return nil, Refuse(phrase.New("affairs.too-many"))
+	}
+	if data = bytes.TrimPrefix(data, []byte("\ufeff")); !utf8.Valid(data) {
+		data, _ = charmap.Windows1252.NewDecoder().Bytes(data) // every byte means something
+	}
+	r := csv.NewReader(bytes.NewReader(data))
+	first, _, _ := bytes.Cut(bytes.TrimSpace(data), []byte("\n"))
+	r.FieldsPerRecord, r.Comma = -1, slices.MaxFunc([]rune(",;\t"), func(a, b rune) int {
+		return bytes.Count(first, []byte{byte(a)}) - bytes.Count(first, []byte{byte(b)})
+	})
+	for len(rows) <= csvRowsMax {
+		cells, err := r.Read()
+		if e, broken := errors.AsType[*csv.ParseError](err); broken {
+			return nil, Row{Line: e.StartLine}.Blame(Refuse(phrase.New("affairs.quotes")))
+		} else if err != nil {
+			return rows, nil //nolint:nilerr // bytes in memory can only end
+		}
+		for i, cell := range cells {
+			if len(cell) > 1 && cell[0] == '\'' && strings.ContainsAny(cell[1:2], formulaMarks) {
+				cell = cell[1:]
+			}
+			cells[i] = strings.TrimSpace(cell)
+		}
+		if line, _ := r.FieldPos(0); strings.Join(cells, "") != "" {
+			rows = append(rows, Row{line, cells})
+		}
+	}
+	return nil, Refuse(phrase.New("affairs.too-many"))
+}
+
+// WriteTable writes CSV in which no cell is a formula: members choose their own names.
+func WriteTable(w io.Writer, rows [][]string) error {
+	for _, cells := range rows {
+		for i, cell := range cells {
+			if _, noAmount := ParseCents(cell); noAmount != nil && strings.IndexAny(cell, formulaMarks) == 0 {
+				cells[i] = "'" + cell
+			}
+		}
+	}
+	return csv.NewWriter(w).WriteAll(rows)
+}
