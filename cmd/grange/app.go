@@ -68,6 +68,7 @@ func (a *app) root() *cobra.Command {
 		a.serverCommand(), a.configCommand(), a.statusCommand(),
 		a.accountCommand(), a.userCommand(), a.bucketCommand(), a.siteCommand(), a.keyCommand(), a.kmsCommand(),
 		a.personCommand(), a.groupCommand(), a.loginCommand(), a.journalCommand(), a.recoveryKeyCommand(),
+		a.associationCommand(),
 		a.webhookCommand(), a.alertCommand(), a.routeCommand(), a.mailCommand(),
 		a.workerCommand(),
 		a.nodeCommand(), a.layoutCommand(), a.diskCommand(), a.upgradeCommand(), a.recoverCommand(),

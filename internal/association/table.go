@@ -37,20 +37,33 @@ func (r Row) Blame(err error) error {
 	return err
 }
 
+// TextOf decodes a file in UTF-8 or Windows-1252.
+func TextOf(data []byte) string {
+	if data = bytes.TrimPrefix(data, []byte("\ufeff")); !utf8.Valid(data) {
+		data, _ = charmap.Windows1252.NewDecoder().Bytes(data) // every byte means something
+	}
+	return string(data)
+}
+
+// separator is the most frequent one in the first line that has any: banks put a title above their tables.
+func separator(text string) rune {
+	const separators = ";\t,"
+	line, _, _ := strings.Cut(text[max(0, strings.IndexAny(text, separators)):], "\n")
+	return slices.MaxFunc([]rune(separators), func(a, b rune) int {
+		return strings.Count(line, string(a)) - strings.Count(line, string(b))
+	})
+}
+
 // ReadTable reads the rows that are not empty, as spreadsheets write them: UTF-8 or Windows-1252, with commas,
 // semicolons or tabs.
 func ReadTable(data []byte) (rows []Row, _ error) {
 	if len(data) > CSVMax {
 		return nil, Refuse(phrase.New("affairs.too-many"))
 	}
-	if data = bytes.TrimPrefix(data, []byte("\ufeff")); !utf8.Valid(data) {
-		data, _ = charmap.Windows1252.NewDecoder().Bytes(data) // every byte means something
-	}
-	r := csv.NewReader(bytes.NewReader(data))
-	first, _, _ := bytes.Cut(bytes.TrimSpace(data), []byte("\n"))
-	r.FieldsPerRecord, r.Comma = -1, slices.MaxFunc([]rune(",;\t"), func(a, b rune) int {
-		return bytes.Count(first, []byte{byte(a)}) - bytes.Count(first, []byte{byte(b)})
-	})
+	text := TextOf(data)
+	r := csv.NewReader(strings.NewReader(text))
+	r.FieldsPerRecord, r.Comma = -1, separator(text)
+	r.TrimLeadingSpace = r.Comma != '\t'
 	for len(rows) <= csvRowsMax {
 		cells, err := r.Read()
 		if e, broken := errors.AsType[*csv.ParseError](err); broken {
@@ -61,6 +74,9 @@ func ReadTable(data []byte) (rows []Row, _ error) {
 		for i, cell := range cells {
 			if len(cell) > 1 && cell[0] == '\'' && strings.ContainsAny(cell[1:2], formulaMarks) {
 				cell = cell[1:]
+			}
+			for _, mark := range formulaMarks {
+				cell = strings.ReplaceAll(cell, ";'"+string(mark), ";"+string(mark))
 			}
 			cells[i] = strings.TrimSpace(cell)
 		}
@@ -77,6 +93,9 @@ func WriteTable(w io.Writer, rows [][]string) error {
 		for i, cell := range cells {
 			if _, noAmount := ParseCents(cell); noAmount != nil && strings.IndexAny(cell, formulaMarks) == 0 {
 				cells[i] = "'" + cell
+			}
+			for _, mark := range formulaMarks { // a French spreadsheet begins a new cell at a semicolon
+				cells[i] = strings.ReplaceAll(cells[i], ";"+string(mark), ";'"+string(mark))
 			}
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"grange/internal/admission"
 	"grange/internal/alert"
+	"grange/internal/association"
 	"grange/internal/catalog"
 	"grange/internal/format"
 	"grange/internal/mta"
@@ -81,6 +82,9 @@ func fromDomain(err error) *Error {
 	if e, ok := errors.AsType[*people.RefusedError](err); ok {
 		return &Error{Code: cmp.Or(refusals[e.Code], Invalid), Message: e.Message}
 	}
+	if e, ok := errors.AsType[*association.RefusedError](err); ok {
+		return &Error{Code: Invalid, Message: e.Error()}
+	}
 	table := []struct {
 		sentinel error
 		code     Code
@@ -99,6 +103,7 @@ func fromDomain(err error) *Error {
 		{alert.ErrExists, Exists, ""},
 		{alert.ErrNotFound, NotFound, ""},
 		{mta.ErrNotFound, NotFound, ""},
+		{association.ErrDenied, Unauthorized, "this takes an office in the association"},
 		{site.ErrNoSite, NotFound, ""},
 		{people.ErrNotFound, NotFound, "there is no such person or group"},
 		{admission.ErrBusy, Unavailable, "too many ask at the same time: try again"},

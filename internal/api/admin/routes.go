@@ -36,7 +36,8 @@ func (rt route) pattern() string {
 // routes is the table. Nothing else is served.
 func (s *Server) routes() []route {
 	page, node := []string{"after", "max"}, []string{"node"}
-	return append(slices.Concat(s.peopleRoutes(), s.overviewRoutes(), s.alertRoutes(), s.mailRoutes()), []route{
+	services := slices.Concat(s.peopleRoutes(), s.overviewRoutes(), s.alertRoutes(), s.mailRoutes(), s.affairsRoutes())
+	return append(services, []route{
 		{
 			"GET", "/health", access.AdminReadHealth,
 			"Tell whether requests should be sent here: 200, or 503 with the reason. With ?write=true also 503 while writes " +

@@ -18,6 +18,7 @@ import (
 	"grange/internal/access"
 	"grange/internal/admission"
 	"grange/internal/alert"
+	"grange/internal/association"
 	"grange/internal/catalog"
 	"grange/internal/history"
 	"grange/internal/id"
@@ -78,6 +79,7 @@ type Options struct {
 	Backups Backups
 	Alerts  *alert.Alerts
 	Mail    *mta.MTA
+	Affairs *association.Service
 	Sites   *site.Sites
 	People  People
 	// LoginClients are the other programs where people log in with their account here.

@@ -26,6 +26,7 @@ var affairsRoutes = slices.Concat(
 		form("/affairs", "turn", access.PeopleManage, inAffairs(turnAffairs)),
 		form("/affairs", "appoint", access.PeopleManage, inAffairs(appoint)).afterLogin(),
 	},
+	booksRoutes,
 )
 
 // affairs is the association as somebody finds it. Templates have it as .Affairs.

@@ -70,10 +70,15 @@ func (c *call) sendDocument() error {
 // receiveForm reads a multipart form of a transfer into c.field. If a file was chosen, take gets it, once; only the
 // fields that stand before it are known then.
 func (c *call) receiveForm(take func(name string, file io.Reader) error) error {
-	const fieldsMax = 100
+	return c.receiveLongForm(formMax, take)
+}
+
+// receiveLongForm is receiveForm with room for so many bytes of fields.
+func (c *call) receiveLongForm(room int64, take func(name string, file io.Reader) error) error {
+	const fieldsMax = 1000
 	c.r.PostForm = url.Values{}
 	return c.receiveParts(func(form *multipart.Reader) error {
-		room, taken := int64(formMax), false
+		taken := false
 		for range fieldsMax {
 			part, err := form.NextPart()
 			switch {

@@ -1,0 +1,110 @@
+package console
+
+import (
+	"cmp"
+	"encoding/base64"
+	"io"
+	"strconv"
+
+	"grange/internal/association/books"
+)
+
+// A file of a bank is not stored. Its preview carries it in a hidden field, so any node can take the next step.
+
+// proposalsShown is how many lines a treasurer decides about at a time.
+const proposalsShown = 50
+
+// sameEntry is chosen instead of a category for a line that the books have already.
+const sameEntry = "same"
+
+// proposal is a line of the preview, with what its fields say at first.
+type proposal struct {
+	*books.Proposal
+	Index                   int
+	Classes, Chosen, Called string
+}
+
+type statementPage struct {
+	*ledger
+	Lines              []proposal
+	Unpaid             []*books.Proposal
+	New, Known, Closed int
+	Next               int // the index of the first new line that is not shown; 0: none
+}
+
+func showStatement(c *call, l *ledger) error {
+	d := &statementPage{ledger: l}
+	file, _ := base64.StdEncoding.DecodeString(c.field("content")) // importStatement has refused what is none
+	if len(file) == 0 {
+		return c.show("statement", d)
+	}
+	all, err := l.books.Preview(c.ctx, file, books.Account(c.field("account")))
+	if err != nil {
+		c.r.PostForm.Del("content") // the page with the refusal asks for another file
+		return err
+	}
+	for i, p := range all {
+		switch {
+		case p.Unpaid != "":
+			d.Unpaid = append(d.Unpaid, p)
+		case p.Imported != nil:
+			d.Known++
+		case p.Closed:
+			d.Closed++
+		case i < int(number32(c.field("from"))):
+		case d.New >= proposalsShown:
+			d.New, d.Next = d.New+1, cmp.Or(d.Next, i)
+		default:
+			line := proposal{p, i, incomingClasses + "523", string(p.Category), p.Who}
+			if p.Amount < 0 {
+				line.Classes = outgoingClasses + "53"
+			}
+			if p.Party != nil {
+				line.Called = l.Called(p.Party)
+			}
+			if n := strconv.Itoa(i); cmp.Or(p.Match, &books.Entry{}).Number != c.field("match"+n) {
+				c.r.PostForm.Del("category" + n) // she chose it before somebody else booked the same payment
+			}
+			if p.Match != nil {
+				line.Chosen = sameEntry
+			}
+			d.New, d.Lines = d.New+1, append(d.Lines, line)
+		}
+	}
+	return c.show("statement", d)
+}
+
+func importStatement(c *call, l *ledger) error {
+	if err := c.share.Take(8 * books.FileMax); err != nil { // the file, its lines and the page
+		return err
+	}
+	err := c.receiveLongForm(2*books.FileMax, func(_ string, file io.Reader) error {
+		content, err := io.ReadAll(io.LimitReader(file, books.FileMax+1))
+		c.r.PostForm.Set("content", base64.StdEncoding.EncodeToString(content))
+		return err
+	})
+	file, broken := base64.StdEncoding.DecodeString(c.field("content"))
+	if err != nil || broken != nil {
+		return cmp.Or(err, errForm)
+	}
+	choices := map[int]books.Choice{}
+	for _, n := range c.r.PostForm["line"] {
+		choices[int(number32(n))] = books.Choice{
+			Match: c.field("match" + n), Same: c.field("category"+n) == sameEntry,
+			Category: books.Account(c.field("category" + n)), Circle: c.field("circle" + n),
+			Who: c.lines("who" + n), Party: l.partyCalled(c.lines("who" + n)), Register: c.field("register"+n) != "",
+		}
+	}
+	if len(choices) == 0 {
+		return showStatement(c, l)
+	}
+	outcome, err := l.books.Import(c.ctx, file, books.Account(c.field("account")), choices)
+	if err != nil {
+		return err
+	}
+	if number32(c.field("next")) == 0 {
+		return c.done("booked", "/books?year="+strconv.Itoa(outcome.Year))
+	}
+	c.r.PostForm.Set("from", c.field("next"))
+	return showStatement(c, l)
+}

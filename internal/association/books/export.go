@@ -1,0 +1,189 @@
+package books
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"grange/internal/association"
+	"grange/internal/pdf"
+	"grange/internal/phrase"
+)
+
+// Format is a form in which a year is exported.
+type Format string
+
+// PDF and CSV have the annual accounts. The others have every entry.
+const (
+	PDF     Format = "pdf"
+	CSV     Format = "csv"
+	Entries Format = "entries"
+	FEC     Format = "fec"
+	Hledger Format = "hledger"
+)
+
+// Formats are all of them.
+var Formats = []Format{PDF, CSV, Entries, FEC, Hledger}
+
+// File is an export.
+type File struct {
+	Name, MediaType string
+	bytes.Buffer
+}
+
+// Export writes a year in a language such as "fr"; "" is that of the association.
+func (b Books) Export(ctx context.Context, year int, format Format, language string) (*File, error) {
+	r, err := b.Report(ctx, year)
+	if err != nil {
+		return nil, err
+	}
+	return b.render(r, format, cmp.Or(language, r.profile.Language))
+}
+
+func (b Books) render(r *Report, format Format, language string) (f *File, err error) {
+	const text, table = "text/plain; charset=utf-8", "text/csv; charset=utf-8"
+	switch l := b.s.LanguageOf(language); format {
+	case PDF:
+		f = &File{Name: fmt.Sprintf("accounts-%d.pdf", r.Name), MediaType: "application/pdf"}
+		err = r.writePDF(f, l, b.s.Now())
+	case CSV:
+		f = &File{Name: fmt.Sprintf("accounts-%d.csv", r.Name), MediaType: table}
+		err = r.writeCSV(f, l)
+	case Entries:
+		f = &File{Name: fmt.Sprintf("entries-%d.csv", r.Name), MediaType: table}
+		err = r.writeEntries(f)
+	case FEC:
+		f = &File{Name: siren(r.profile.Registration) + "FEC" + digits(r.Last) + ".txt", MediaType: text}
+		r.writeFEC(&f.Buffer, b.s.LanguageOf("fr"))
+	case Hledger:
+		f = &File{Name: fmt.Sprintf("%d.journal", r.Name), MediaType: text}
+		r.writeHledger(&f.Buffer, l)
+	default:
+		err = association.ErrNotFound
+	}
+	return f, err
+}
+
+func (r *Report) writePDF(w io.Writer, l phrase.Language, now time.Time) error {
+	p := r.profile
+	d := pdf.New(association.Say(l, phrase.New("books.title", strconv.Itoa(r.Name))), now)
+	d.Text(strings.TrimSpace(p.Name + "\n" + p.Address + "\n" + p.Registration))
+	d.Text(association.Say(l, phrase.New("books.span", r.First.Time(), r.Last.Time())))
+	if r.Closed == nil {
+		d.Text(association.Say(l, phrase.New("books.provisional")) + " " + l.SentenceOr(r.Warning, ""))
+	}
+	for _, t := range r.Tables(l) {
+		rows := []pdf.Row{{Cells: []string{"", strconv.Itoa(r.Name), strconv.Itoa(r.Name - 1)}, Strong: true}}
+		for i, row := range t.Rows {
+			rows = append(rows, pdf.Row{Strong: i == len(t.Rows)-1, Cells: []string{
+				strings.TrimSpace(row.Number + " " + row.Name), row.Amount.In(l, p.Currency), row.Before.In(l, p.Currency),
+			}})
+		}
+		d.Heading(t.Title)
+		d.Table(rows...)
+	}
+	return d.Write(w)
+}
+
+func (r *Report) writeCSV(w io.Writer, l phrase.Language) error {
+	rows := [][]string{{"part", "account", "name", strconv.Itoa(r.Name), strconv.Itoa(r.Name - 1)}}
+	for _, t := range r.Tables(l) {
+		for _, row := range t.Rows {
+			rows = append(rows, []string{t.Title, row.Number, row.Name, row.Amount.String(), row.Before.String()})
+		}
+	}
+	return association.WriteTable(w, rows)
+}
+
+func (r *Report) writeEntries(w io.Writer) error {
+	rows := [][]string{strings.Fields("number date text who amount debit_account credit_account reverses by documents")}
+	for _, e := range r.Entries {
+		var hashes []string
+		for _, d := range e.Documents {
+			hashes = append(hashes, d.SHA256)
+		}
+		rows = append(rows, []string{
+			e.Number, string(e.Day), e.Text, e.Who, e.Amount.String(), string(e.Debit),
+			string(e.Credit), e.Reverses, e.By, strings.Join(hashes, " "),
+		})
+	}
+	return association.WriteTable(w, rows)
+}
+
+func digits(d Day) string { return strings.ReplaceAll(string(d), "-", "") }
+
+// siren finds the nine digits of a SIREN or a SIRET, but not those of an RNA number, which follow a W.
+func siren(registration string) string {
+	return strings.ReplaceAll(regexp.MustCompile(`\b\d{3} ?\d{3} ?\d{3}`).FindString(registration), " ", "")
+}
+
+// writeFEC writes the "fichier des écritures comptables" (Livre des procédures fiscales, A47 A-1): 18 fields between
+// tabs, in the order of booking, after the balances that were carried forward.
+func (r *Report) writeFEC(w *bytes.Buffer, french phrase.Language) {
+	line := func(fields ...string) { w.WriteString(strings.Join(fields, "\t") + "\r\n") }
+	line(strings.Fields("JournalCode JournalLib EcritureNum EcritureDate CompteNum CompteLib CompAuxNum CompAuxLib " +
+		"PieceRef PieceDate EcritureLib Debit Credit EcritureLet DateLet ValidDate Montantdevise Idevise")...)
+	amount := func(c Cents) string { return strings.Replace(max(c, 0).String(), ".", ",", 1) }
+	post := func(code, journal string, e *Entry, a Account, sum Cents) {
+		number, day := a.Number(), digits(e.Day)
+		number += strings.Repeat("0", max(0, 6-len(number)))
+		text := strings.NewReplacer("|", "/", `"`, "'", ";", ",", "=", " ").Replace(e.Text + " " + e.Who)
+		text = cmp.Or(oneLine(strings.TrimLeft(text, "+-@ ")), e.Number) // it is opened in spreadsheets, too
+		line(code, journal, e.Number, day, number, Account(number).Name(french), "", "", cmp.Or(e.Reverses, e.Number), day,
+			text, amount(sum), amount(-sum), "", "", digits(max(e.Booked, e.Day)), "", "")
+	}
+	carried := &Entry{Number: fmt.Sprint(r.Name, "-0000"), Movement: Movement{Day: r.First, Text: "À nouveau"}}
+	for _, a := range slices.Sorted(maps.Keys(r.carried)) {
+		post("AN", "À nouveau", carried, a, r.carried[a])
+	}
+	for _, e := range r.Entries {
+		code, journal := "OD", "Opérations diverses"
+		if e.opens() {
+			code, journal = "AN", "À nouveau"
+		} else if e.Debit.In("5") || e.Credit.In("5") {
+			code, journal = "TR", "Trésorerie"
+		}
+		post(code, journal, e, e.Debit, e.Amount)
+		post(code, journal, e, e.Credit, -e.Amount)
+	}
+}
+
+// writeHledger writes a journal that stands alone (hledger_journal(5)).
+func (r *Report) writeHledger(w *bytes.Buffer, l phrase.Language) {
+	plain := strings.NewReplacer(";", ",", ":", " ", "|", "/")
+	post := func(a Account, sum Cents) {
+		top := "assets"
+		switch {
+		case a.In("6"):
+			top = "expenses"
+		case a.In("7"):
+			top = "income"
+		case a.In("1") && a < "15":
+			top = "equity"
+		case a.In("1") || r.Liabilities[a] != 0:
+			top = "liabilities"
+		}
+		fmt.Fprintf(w, "    %s:%s  %s\n", top, oneLine(a.Number()+" "+plain.Replace(a.Name(l))), sum)
+	}
+	fmt.Fprintf(w, "; Amounts are in %s.\n", r.profile.Currency)
+	if len(r.carried) > 0 {
+		fmt.Fprintf(w, "\n%s * Carried forward\n", r.First)
+	}
+	for _, a := range slices.Sorted(maps.Keys(r.carried)) {
+		post(a, r.carried[a])
+	}
+	for _, e := range r.Entries {
+		text := strings.TrimPrefix(plain.Replace(e.Who)+" | "+plain.Replace(e.Text), " | ")
+		fmt.Fprintf(w, "\n%s * (%s) %s\n", e.Day, e.Number, text)
+		post(e.Debit, e.Amount)
+		post(e.Credit, -e.Amount)
+	}
+}
