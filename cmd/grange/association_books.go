@@ -84,7 +84,8 @@ your own, or "opening" for the money with which the books begin. FILE "-" is the
     2022-03-14,Ada Lovelace,15.00,dues
     2022-04-02,Two disks,-189.90,6063`,
 	}
-	account := c.Flags().String("account", string(books.Bank), "`NUMBER` of the account that the file is about; 530 is cash")
+	account := c.Flags().String("account", string(books.Bank),
+		"`NUMBER` of the account that the file is about; 530 is cash")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		return a.importFile(args[0], func(file []byte) (admin.ImportedLines, error) {
 			return client.ImportBooks(ctx, file, *account)

@@ -34,7 +34,7 @@ func (n *node) openAdminAPI() {
 		People: n.people, LoginClients: n.people, PeopleURL: n.consoleURL, Alerts: n.alerts, Mail: n.mta,
 		Sites: n.sites, Objects: n.store, SiteURL: n.siteURL, DNSNames: n.dnsNames, DNSServices: n.dnsServices,
 		PublicAddresses: n.publicAddresses, Affairs: n.affairs,
-		Ready:           n.ready, Names: n.names.current, DrainDisk: n.drainDisk,
+		Ready: n.ready, Names: n.names.current, DrainDisk: n.drainDisk,
 		AskPrograms: n.askPrograms, OwnHost: n.ownHost,
 		History: n.gatherHistory, WorkersAt: n.workersAt, Certificates: n.listCertificates,
 		BucketSettings: n.bucketSettings(), Placement: func() catalog.Layout { return n.members.State().Layout() },

@@ -103,8 +103,8 @@ func schemaRef(t reflect.Type, schemas object) object {
 		return schemaRef(t.Elem(), schemas)
 	case reflect.Slice:
 		if t.Elem().Kind() == reflect.Uint8 {
-return object{"type": "string", "format": "byte"} // base64
-}
+			return object{"type": "string", "format": "byte"} // base64
+		}
 		return object{"type": "array", "items": schemaRef(t.Elem(), schemas)}
 	case reflect.Map:
 		return object{"type": "object"}

@@ -84,7 +84,7 @@ func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
 		"role.": constants(t, "../../mailbox", "Role"), "rule.": constants(t, "../../mailbox/filter", "Field"),
 		"import.": constants(t, "../../mailbox/migrate", "State"),
 		"office.": constants(t, "../../association", "Office"), "status.": constants(t, "../../association", "Status"),
-		"statuses.":     constants(t, "../../association", "Status"),
+		"statuses.":   constants(t, "../../association", "Status"),
 		"booking.as.": constants(t, ".", "bookingKind"), "export.": constants(t, "../../association/books", "Format"),
 		"site.refused.": constants(t, "../../site", "Code"),
 		"state.":        {string(people.Suspended), string(people.Leaving), string(people.Erased)},

@@ -2,7 +2,8 @@
 //
 // An [Entry] moves one amount from one [Account] to another, so the books always balance. Entries are only added: a
 // mistake is reversed by a further entry. Every change is one step of the partition association.Affairs. So numbers
-// have no gaps and are never given twice, whichever nodes are asked, and dues reach the books and the register together.
+// have no gaps and are never given twice, whichever nodes are asked, and dues reach the books and the register
+// together.
 //
 // The formats are in docs/formats/books.md.
 package books

@@ -275,7 +275,8 @@ func TestARefusedFormLeavesNeitherAnEntryNorALockedFile(t *testing.T) {
 	w := newWorld(t)
 	for why, d := range map[string]Draft{
 		"amount": paid("2022-01-01", 0, gifts), "no account": paid("2022-01-01", 1, "86"), "no date": paid("", 1, gifts),
-		"different": paid("2022-01-01", 1, Bank), "ahead": paid("2122-01-01", 1, gifts), "larger": paid("2022-01-01", 1, gifts),
+		"different": paid("2022-01-01", 1, Bank), "ahead": paid("2122-01-01", 1, gifts),
+		"larger": paid("2022-01-01", 1, gifts),
 	} {
 		if d.Document = (&Upload{"a.jpg", strings.NewReader("picture")}); why == "larger" {
 			d.Document.Body = strings.NewReader(strings.Repeat("x", association.DocumentMax+1))

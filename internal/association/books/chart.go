@@ -38,8 +38,8 @@ const nameKeys = "account."
 var chart = []struct{ key, synonyms string }{
 	{"account.1", ""},
 	{"account.1021", "opening, open, start, starting balance, initial balance, balance, equity, " +
-"brought forward, carried forward, carry over, ouverture, solde, solde initial, solde d ouverture, " +
-"report, a nouveau, 890"},
+		"brought forward, carried forward, carry over, ouverture, solde, solde initial, solde d ouverture, " +
+		"report, a nouveau, 890"},
 	{"account.106", ""},
 	{"account.110", ""},
 	{"account.119", ""},
@@ -174,9 +174,9 @@ func newCategories(accounts []Account, languages ...phrase.Language) categories 
 	}
 	for _, a := range accounts {
 		add(string(a), a, true)
-if isNumber(string(a)) {
-add(string(a+"000000")[:max(6, len(a))], a, true) // as other programs write it
-}
+		if isNumber(string(a)) {
+			add(string(a + "000000")[:max(6, len(a))], a, true) // as other programs write it
+		}
 		for _, l := range languages {
 			add(a.Name(l), a, isNumber(string(a)))
 		}

@@ -41,7 +41,7 @@ type Choice struct {
 type Outcome struct {
 	Booked int
 	Known  int // were in the books already
-	Year int // of the last line
+	Year   int // of the last line
 }
 
 // Preview reads a file about an account: OFX or CSV of a bank, the payments of HelloAsso, or a list as for ImportList.

@@ -77,7 +77,8 @@ func TestNamesakesAreToldApartByTheirReferencesOnly(t *testing.T) {
 func TestWhatWasTypedSinceThePreviewIsNotDoubled(t *testing.T) {
 	w := newWorld(t)
 	w.book(paid("2022-03-01", 1500, gifts))
-	w.refused(failure(w.books.Import(t.Context(), []byte(bankCSV), Bank, map[int]Choice{0: {Category: gifts}})), "meanwhile")
+	w.refused(failure(w.books.Import(t.Context(), []byte(bankCSV), Bank, map[int]Choice{0: {Category: gifts}})),
+		"meanwhile")
 	w.equal(w.list("2022-03-01,Ada,15,gifts\n2022-03-01,Bob,15,gifts"), Outcome{1, 1, 2022})
 }
 

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-
 	"grange/internal/association"
 	"grange/internal/phrase"
 )
