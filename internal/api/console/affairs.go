@@ -89,7 +89,10 @@ func (c *call) lines(name string) string {
 	return strings.TrimSpace(strings.ReplaceAll(c.field(name), "\r", ""))
 }
 
-func showAffairs(c *call, _ *affairs) error {
+func showAffairs(c *call, a *affairs) error {
+	if a.On && c.loginIsOld() && (c.person().IsAdministrator() || a.May("KeepRegister")) {
+		return c.askLogin("again") // before she types, not afterwards
+	}
 	everybody, err := c.server.o.People.Directory(c.ctx)
 	if err != nil {
 		return err
