@@ -20,6 +20,7 @@ import (
 	"grange/internal/api/dav"
 	"grange/internal/api/exchange"
 	"grange/internal/api/sigv4"
+	"grange/internal/catalog"
 	"grange/internal/files"
 	"grange/internal/format"
 	"grange/internal/index/object"
@@ -83,7 +84,7 @@ var methods = map[string]func(*call, context.Context) error{
 }
 
 var errTop = dav.Refuse(http.StatusForbidden,
-	"The folders at the top are made and deleted in the console. Please put your files into one of them.")
+	`At the top there are only folders, with names such as "ada-photos". They are deleted in the console.`)
 
 func (c *call) serve(ctx context.Context) (err error) {
 	method, reads := methods[c.Method], c.Method == "GET" || c.Method == "HEAD" || c.Method == "PROPFIND"
@@ -101,7 +102,7 @@ func (c *call) serve(ctx context.Context) (err error) {
 	c.how.Tokens = tokensOf(c.lists)
 	c.resource, err = c.find(ctx, c.URL.Path)
 	if errors.Is(err, files.ErrNotFound) && !reads && c.Method != http.MethodDelete {
-		return errTop
+		return c.makeBucket(ctx)
 	}
 	if err == nil {
 		err = c.checkIf(ctx)
@@ -121,6 +122,22 @@ func (c *call) serve(ctx context.Context) (err error) {
 	}}
 	c.Body = c.body
 	return method(c, ctx)
+}
+
+// makeBucket answers a write outside of her buckets. A newcomer has none, and her sync program asks for a folder.
+func (c *call) makeBucket(ctx context.Context) error {
+	name := strings.TrimSuffix(strings.TrimPrefix(c.URL.Path, Prefix), "/")
+	if c.Method != "MKCOL" || c.ContentLength != 0 || catalog.ValidBucketName(name) != nil {
+		return errTop
+	}
+	err := c.files.Create(ctx, c.Person, c.Person.Account, name)
+	if errors.Is(err, files.ErrExists) {
+		return dav.Refuse(http.StatusForbidden, "Somebody else has a folder of this name at the top. Please choose another.")
+	}
+	if err == nil {
+		c.W.WriteHeader(http.StatusCreated)
+	}
+	return err
 }
 
 // reopen opens the bucket of the request anew, if the person still may.

@@ -416,3 +416,12 @@ func FuzzIfHeader(f *testing.F) {
 		}
 	})
 }
+
+func TestANewFolderAtTheTopIsABucket(t *testing.T) {
+	c := newClient(t)
+	c.do(403, "MKCOL Photos", "")
+	c.do(403, "PUT photos", "x")
+	c.do(201, "MKCOL photos/", "")
+	c.do(405, "MKCOL photos", "")
+	c.do(201, "PUT photos/cat", "x")
+}
