@@ -1,0 +1,164 @@
+package vote
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"grange/internal/association"
+	"grange/internal/association/vote/tally"
+	"grange/internal/people"
+)
+
+var errDamaged = errors.New("vote: the stored ballots are damaged")
+
+// MayClose tells whether the reader can close a vote. A last day that was announced holds, unless all have voted. After
+// it anybody can, so that a result does not wait for who presides.
+func (m *Sitting) MayClose(v *Vote, today association.Day) bool {
+	return v.State == Open && (!v.TakesBallots(today) || m.Presides && (v.Until == "" || v.Cast == len(m.Electors())))
+}
+
+// Close ends a vote. An open one is counted and published; a secret one goes to its tellers.
+func (s Service) Close(ctx context.Context, by *people.Person, r Ref) error {
+	err := s.change(ctx, by, r.Sitting, onVote(r, func(t step, v *Vote) error {
+		if v.State != Open {
+			return nil
+		}
+		if !t.MayClose(v, t.Today) {
+			return association.ErrDenied
+		}
+		var contents [][]byte
+		casters := map[string]bool{}
+		err := association.Each(ctx, t.Step, v.ballotKey(""), func(_ string, e *envelope) error {
+			contents, casters[e.By] = append(contents, e.Content), true
+			return nil
+		})
+		switch {
+		case err != nil:
+		case v.Cast == 0 || t.Assembly == nil && v.Cast < t.Needed(): // an assembly had its quorum when it was asked
+			v.State = NoQuorum
+		case v.IsSecret() && len(casters) < castersMin:
+			v.State = TooFew
+		default:
+			err = t.passOn(ctx, v, contents)
+		}
+		t.saveVote(v)
+		return err
+	}))
+	if err != nil {
+		return err
+	}
+	return s.Publish(ctx, by, r)
+}
+
+// Cancel ends a vote without a result, as long as nobody has seen one. It stays in the list, with the reason.
+func (s Service) Cancel(ctx context.Context, by *people.Person, r Ref, reason string) error {
+	return s.change(ctx, by, r.Sitting, onVote(r, func(t step, v *Vote) error {
+		if !t.Presides {
+			return association.ErrDenied
+		}
+		if v.IsOver() {
+			return refuse("vote.closed")
+		}
+		v.State, v.Reason = Cancelled, reason+" ("+by.Label()+")"
+		t.saveVote(v)
+		return association.CheckName(reason)
+	}))
+}
+
+func (v *Vote) count(ballots []tally.Ballot) { v.State, v.Result = Counted, new(v.Count(ballots)) }
+
+func (v *Vote) shownHands() (all []tally.Ballot) {
+	for answer, n := range v.Hands {
+		all = append(all, slices.Repeat([]tally.Ballot{{Marks: tally.Marks{byte(answer)}}}, n)...)
+	}
+	return all
+}
+
+// ballots reads those of a vote that has no layer left, in the order of their codes.
+func (t step) ballots(ctx context.Context, v *Vote) (all []tally.Ballot, err error) {
+	add := func(content []byte, name string) {
+		if len(content) > codeLength && v.Fits(content[codeLength:]) {
+			all = append(all, tally.Ballot{Marks: content[codeLength:], Note: string(content[:codeLength]) + name})
+		}
+	}
+	switch {
+	case v.Hands != nil:
+		all = v.shownHands()
+	case v.IsSecret():
+		mixed, err := association.Get[[][]byte](ctx, t.Step, v.mixKey())
+		if err != nil {
+			return nil, err
+		}
+		for _, content := range *mixed {
+			add(content, "")
+		}
+	default:
+		err = association.Each(ctx, t.Step, v.ballotKey(""), func(key string, e *envelope) error {
+			if voter := t.Voter(strings.TrimPrefix(key, v.ballotKey(""))); voter != nil {
+				add(e.Content, " "+withBrackets(voter.Name, e.ByName))
+			}
+			return nil
+		})
+		slices.SortFunc(all, func(a, b tally.Ballot) int { return strings.Compare(a.Note, b.Note) })
+	}
+	if err == nil && len(all) != v.Cast {
+		err = errDamaged
+	}
+	return all, err
+}
+
+func withBrackets(text, remark string) string {
+	if remark == "" {
+		return text
+	}
+	return text + " (" + remark + ")"
+}
+
+// Ballots are those of a vote that is counted, and none before.
+func (s Service) Ballots(ctx context.Context, by *people.Person, r Ref) (all []tally.Ballot, err error) {
+	err = s.view(ctx, by, r.Sitting, onVote(r, func(t step, v *Vote) (err error) {
+		if v.State == Counted {
+			all, err = t.ballots(ctx, v)
+		}
+		return err
+	}))
+	return all, err
+}
+
+// Publish puts the ballots of a counted vote under Object Lock, unless they are. Whatever counts a vote calls it; if
+// the node stopped in between, any reader can.
+func (s Service) Publish(ctx context.Context, by *people.Person, r Ref) error {
+	var file []byte
+	err := s.view(ctx, by, r.Sitting, onVote(r, func(t step, v *Vote) error {
+		if file = nil; v.State != Counted || v.File != nil {
+			return nil
+		}
+		ballots, err := t.ballots(ctx, v)
+		l := s.Affairs.LanguageOf(t.Settings.Language)
+		file = (&tally.File{Rules: v.Rules, Ballots: ballots}).Bytes(fmt.Sprintf("%s, %s", t.Settings.Name, t.Day),
+			v.Title, association.Say(l, v.Manner()), association.Say(l, t.Turnout(v)), "grange association vote tally FILE")
+		return err
+	}))
+	if err != nil || file == nil {
+		return err
+	}
+	document, err := s.lock(ctx, "ballots-"+r.Vote+".txt", file)
+	if err != nil {
+		return err
+	}
+	return s.change(ctx, by, r.Sitting, onVote(r, func(t step, v *Vote) error {
+		if v.File == nil {
+			v.File = &document
+			t.saveVote(v)
+		}
+		return nil
+	}))
+}
+
+func (s Service) lock(ctx context.Context, name string, content []byte) (association.Document, error) {
+	return s.Affairs.PutDocument(ctx, name, bytes.NewReader(content), s.Affairs.Now().AddDate(keepYears, 0, 0))
+}

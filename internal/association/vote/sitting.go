@@ -1,0 +1,358 @@
+// Package vote is how the association and its circles decide: votes, and assemblies from invitation to signed minutes.
+//
+// A [Sitting] is a roll with its proxies and its votes: an assembly, or one vote by itself. Each has a partition, and
+// each change of it is one association.Step. So nobody votes twice or too late, whichever nodes are asked.
+//
+// How ballots are kept secret is in mix.go, against whom in docs/votes.md. The formats are in docs/formats/votes.md.
+package vote
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"grange/internal/access"
+	"grange/internal/association"
+	"grange/internal/association/vote/tally"
+	"grange/internal/people"
+	"grange/internal/phrase"
+)
+
+const (
+	listPartition = "sittings"
+	partitions    = "sitting/" // id
+
+	sittingKey = "sitting"
+	rollKey    = "roll"
+	minutesKey = "minutes"
+	voteKeys   = "vote/"   // id
+	ballotKeys = "ballot/" // vote, voter
+	mixKeys    = "mix/"    // vote, how many layers are off
+
+	rollMax     = 4000 // so that a roll, and all ballots of a vote, fit into one item each
+	sittingsMax = 5000 // of the association, or of a circle
+	keepYears   = 10   // under Object Lock
+)
+
+// Service has no state of its own.
+type Service struct{ Affairs *association.Service }
+
+// Voter is a party of the register, or in a circle a person.
+type Voter struct {
+	ID   string `json:"id"`
+	Name string `json:"name"`
+	// Person is the id of who logs in for it; "": nobody does.
+	Person string `json:"person,omitempty"`
+	NoVote bool   `json:"no_vote,omitempty"`
+}
+
+// Terms are what the statutes say.
+type Terms struct {
+	// Quorum is a number of voters, or a share of them such as "1/3" or "25%"; "": there is none.
+	Quorum string `json:"quorum,omitempty"`
+	// ProxiesMax is how many one voter may hold.
+	ProxiesMax int `json:"proxies_max,omitempty"`
+}
+
+// needed is the quorum among so many voters, rounded up.
+func (t Terms) needed(voters int) (int, error) {
+	text := strings.NewReplacer("%", "/100", " ", "").Replace(t.Quorum)
+	if part, whole, ok := tally.Fraction(text); ok {
+		return (voters*part + whole - 1) / whole, nil
+	}
+	n, err := strconv.ParseUint(cmp.Or(text, "0"), 10, 16)
+	if err != nil {
+		return 0, refuse("vote.bad-quorum")
+	}
+	return int(n), nil
+}
+
+func (t Terms) check() error {
+	_, err := t.needed(0)
+	return cmp.Or(err, association.CheckTexts(20, t.Quorum))
+}
+
+// Sitting is an assembly, or one vote by itself.
+type Sitting struct {
+	ID string `json:"id"`
+	// Circle is the id of a group; "": it is of the whole association.
+	Circle string `json:"circle,omitempty"`
+	// Day is that of the roll.
+	Day association.Day `json:"day"`
+	Terms
+	// Proxies are by the voter who gave them. Nobody both gives and holds one.
+	Proxies  map[string]Proxy `json:"proxies,omitempty"`
+	Assembly *Assembly        `json:"assembly,omitempty"`
+
+	// Roll follows the register until an assembly begins, and never changes after that.
+	Roll  []*Voter `json:"-"`
+	Votes []*Vote  `json:"-"`
+	// Reader is who asks, and Presides whether she runs the sitting.
+	Reader   *people.Person `json:"-"`
+	Presides bool           `json:"-"`
+
+	voters map[string]*Voter
+}
+
+// Voter is nil for who is not on the roll.
+func (m *Sitting) Voter(id string) *Voter { return m.voters[id] }
+
+// Vote is nil if there is none with that id.
+func (m *Sitting) Vote(id string) *Vote {
+	if i := slices.IndexFunc(m.Votes, func(v *Vote) bool { return v.ID == id }); i >= 0 {
+		return m.Votes[i]
+	}
+	return nil
+}
+
+func (m *Sitting) those(are func(*Voter) bool) []*Voter {
+	return slices.DeleteFunc(slices.Clone(m.Roll), func(v *Voter) bool { return !are(v) })
+}
+
+func (v *Voter) hasVote() bool { return v != nil && !v.NoVote }
+
+// Electors are those of the roll who have a vote.
+func (m *Sitting) Electors() []*Voter { return m.those((*Voter).hasVote) }
+
+// Needed is the quorum as a number.
+func (m *Sitting) Needed() int {
+	n, _ := m.needed(len(m.Electors())) // it was checked
+	return n
+}
+
+func refuse(key string) error { return association.Refuse(phrase.New(key)) }
+
+func (s Service) people() people.Snapshot { return people.Snapshot{View: s.Affairs.Catalog.View()} }
+
+// Presides tells whether somebody holds the votes of a circle, or with "" those of the association.
+func (s Service) Presides(p *people.Person, circle string) (bool, error) {
+	if circle == "" {
+		settings, err := s.Affairs.Settings()
+		return err == nil && settings.Allows(p, access.AssociationPreside), err
+	}
+	g, err := s.people().Group(circle)
+	if errors.Is(err, people.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil && slices.Contains(g.Managers, p.ID), err
+}
+
+// readsAll tells whether somebody reads also the sittings in which she had no part.
+func (s Service) readsAll(ctx context.Context, t *association.Step, p *people.Person, circle string) (bool, error) {
+	if p.Belongs(circle) || t.Settings.Allows(p, access.AssociationPreside) {
+		return true, nil
+	}
+	hers, err := s.Affairs.PartiesOf(ctx, p.ID)
+	return slices.ContainsFunc(hers, func(p *association.Party) bool { return p.Is(association.Member, t.Today) }), err
+}
+
+func (s Service) currentRoll(ctx context.Context, m *Sitting) (roll []*Voter, err error) {
+	if m.Circle == "" {
+		var parties []*association.Party
+		parties, err = s.Affairs.Roll(ctx, m.Day)
+		for _, p := range parties {
+			roll = append(roll, &Voter{p.ID, p.Name, p.Person, p.NoVote})
+		}
+	} else {
+		var members []*people.Person
+		members, err = s.Affairs.People.Members(ctx, m.Circle)
+		for _, p := range members {
+			if p.State == people.Active {
+				roll = append(roll, &Voter{ID: p.ID, Name: p.Label(), Person: p.ID})
+			}
+		}
+	}
+	if len(roll) > rollMax {
+		return nil, refuse("affairs.too-many")
+	}
+	return roll, err
+}
+
+// step is a sitting inside an association.Step.
+type step struct {
+	*association.Step
+	*Sitting
+}
+
+func (t step) save()            { association.Put(t.Step, sittingKey, t.Sitting) }
+func (t step) saveVote(v *Vote) { association.Put(t.Step, voteKeys+v.ID, v) }
+
+// readHead reads a sitting without its roll, and checks no right.
+func readHead(ctx context.Context, t *association.Step) (*Sitting, error) {
+	m, err := association.Get[Sitting](ctx, t, sittingKey)
+	if err != nil {
+		return nil, err
+	}
+	err = association.Each(ctx, t, voteKeys, func(_ string, v *Vote) error {
+		m.Votes = append(m.Votes, v)
+		return nil
+	})
+	slices.SortFunc(m.Votes, func(a, b *Vote) int { return a.Number - b.Number })
+	return m, err
+}
+
+// read is the one place that says who may see a sitting.
+func (s Service) read(ctx context.Context, t *association.Step, by *people.Person) (*Sitting, error) {
+	m, err := readHead(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	frozen, err := association.Get[[]*Voter](ctx, t, rollKey)
+	if err == nil {
+		m.Roll = *frozen
+	} else if errors.Is(err, association.ErrNotFound) {
+		m.Roll, err = s.currentRoll(ctx, m)
+	}
+	if err != nil {
+		return nil, err
+	}
+	m.Reader, m.voters = by, map[string]*Voter{}
+	takesPart := m.hasTeller(by)
+	for _, v := range m.Roll {
+		m.voters[v.ID], takesPart = v, takesPart || v.Person == by.ID
+	}
+	m.dropVoidProxies()
+	if m.Presides, err = s.Presides(by, m.Circle); err != nil || m.Presides || takesPart {
+		return m, err
+	}
+	if reads, err := s.readsAll(ctx, t, by, m.Circle); !reads {
+		return nil, cmp.Or(err, association.ErrDenied)
+	}
+	return m, nil
+}
+
+type stepper func(context.Context, string, func(*association.Step) error) error
+
+func (s Service) within(ctx context.Context, run stepper, by *people.Person, id string, f func(step) error) error {
+	if !isID(id) {
+		return association.ErrNotFound
+	}
+	return run(ctx, partitions+id, func(t *association.Step) error {
+		m, err := s.read(ctx, t, by)
+		if err != nil {
+			return err
+		}
+		return f(step{t, m})
+	})
+}
+
+func (s Service) view(ctx context.Context, by *people.Person, id string, f func(step) error) error {
+	return s.within(ctx, s.Affairs.View, by, id, f)
+}
+
+func (s Service) change(ctx context.Context, by *people.Person, id string, f func(step) error) error {
+	return s.within(ctx, s.Affairs.Change, by, id, f)
+}
+
+// isID tells whether a text is like those of association.NewID.
+func isID(text string) bool {
+	return len(text) == 8 && strings.Trim(text, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ") == ""
+}
+
+// Sitting reads one.
+func (s Service) Sitting(ctx context.Context, by *people.Person, id string) (m *Sitting, err error) {
+	err = s.view(ctx, by, id, func(t step) error {
+		m = t.Sitting
+		return nil
+	})
+	return m, err
+}
+
+// Series names a list of sittings: the assemblies, or the single votes of the association or of a circle.
+type Series struct {
+	Assemblies bool
+	Circle     string
+}
+
+func (l Series) key() string {
+	if l.Assemblies {
+		return "assemblies"
+	}
+	return "votes/" + l.Circle
+}
+
+func (l Series) ids(ctx context.Context, t *association.Step) ([]string, error) {
+	ids, err := association.Get[[]string](ctx, t, l.key())
+	if errors.Is(err, association.ErrNotFound) {
+		return nil, nil
+	}
+	return *cmp.Or(ids, new([]string)), err
+}
+
+// create stores a sitting, once for its id. It is listed first: a crash leaves an id that List skips, and never a vote
+// that members cannot find.
+func (s Service) create(ctx context.Context, by *people.Person, m *Sitting, fill func(step) error) error {
+	if presides, err := s.Presides(by, m.Circle); !presides || !isID(m.ID) {
+		return cmp.Or(err, association.ErrDenied)
+	}
+	write := func(t *association.Step) error {
+		if _, err := association.Get[Sitting](ctx, t, sittingKey); !errors.Is(err, association.ErrNotFound) {
+			return err
+		}
+		err := cmp.Or(m.check(), fill(step{t, m}))
+		association.Put(t, sittingKey, m)
+		return err
+	}
+	if err := s.Affairs.View(ctx, partitions+m.ID, write); err != nil { // what is refused is not listed
+		return err
+	}
+	err := s.Affairs.Change(ctx, listPartition, func(t *association.Step) error {
+		ids, err := m.series().ids(ctx, t)
+		if err != nil || slices.Contains(ids, m.ID) {
+			return err
+		}
+		if len(ids) >= sittingsMax {
+			return refuse("affairs.too-many")
+		}
+		association.Put(t, m.series().key(), new(slices.Insert(ids, 0, m.ID)))
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return s.Affairs.Change(ctx, partitions+m.ID, write)
+}
+
+func (m *Sitting) series() Series { return Series{m.Assembly != nil, m.Circle} }
+
+// List gives a page of the sittings that somebody may see, the latest first, without their rolls. next is where the
+// next page begins; 0: there is none.
+func (s Service) List(ctx context.Context, by *people.Person, l Series, from int) (page []*Sitting, next int, _ error) {
+	const pageMax = 12
+	var ids []string
+	var readsAll bool
+	err := s.Affairs.View(ctx, listPartition, func(t *association.Step) (err error) {
+		if ids, err = l.ids(ctx, t); err == nil {
+			readsAll, err = s.readsAll(ctx, t, by, l.Circle)
+		}
+		return err
+	})
+	if err != nil || from < 0 || from >= len(ids) {
+		return nil, 0, err
+	}
+	if ids = ids[from:]; len(ids) > pageMax {
+		ids, next = ids[:pageMax], from+pageMax
+	}
+	for _, id := range ids {
+		var m *Sitting
+		err := s.Affairs.View(ctx, partitions+id, func(t *association.Step) (err error) {
+			if readsAll {
+				m, err = readHead(ctx, t)
+			} else {
+				m, err = s.read(ctx, t, by)
+			}
+			return err
+		})
+		switch {
+		case errors.Is(err, association.ErrNotFound) || errors.Is(err, association.ErrDenied):
+		case err != nil:
+			return nil, 0, err
+		case m.series() == l: // else somebody has given the id of another's sitting as that of a new one
+			page = append(page, m)
+		}
+	}
+	return page, next, nil
+}

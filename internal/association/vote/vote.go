@@ -1,0 +1,261 @@
+package vote
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"slices"
+
+	"grange/internal/association"
+	"grange/internal/association/vote/tally"
+	"grange/internal/people"
+	"grange/internal/phrase"
+)
+
+const (
+	candidatesMax = 40
+	gradesMax     = 7
+	votesMax      = 50 // of an assembly
+	codeLength    = 12 // 60 bits
+)
+
+// State is how far a vote is. It never goes back.
+type State string
+
+// All but the first two are final.
+const (
+	Open      State = "open"
+	Sealed    State = "sealed" // it is closed, and waits for a teller
+	Counted   State = "counted"
+	NoQuorum  State = "no-quorum"
+	TooFew    State = "too-few" // for the ballots to stay secret
+	Cancelled State = "cancelled"
+)
+
+// Question is what a vote is about. It never changes.
+type Question struct {
+	// ID is from association.NewID. Asking twice with the same one makes one vote.
+	ID    string `json:"id"`
+	Title string `json:"title"`
+	Text  string `json:"text,omitempty"`
+	tally.Rules
+	// Until is the last day for ballots; "": who presides says when it ends.
+	Until association.Day `json:"until,omitempty"`
+	// Tellers make it secret. Who asks sets only their Person.
+	Tellers []Teller `json:"tellers,omitempty"`
+	// Hands are the numbers of yes, no and abstain that were shown in an assembly; nil: it is by ballot.
+	Hands *[3]int `json:"hands,omitempty"`
+}
+
+// Vote is a question with what became of it.
+type Vote struct {
+	Question
+	Number int   `json:"number"` // in its sitting
+	State  State `json:"state"`
+	// Cast counts the ballots, and ByProxy those of each holder for others.
+	Cast    int            `json:"cast"`
+	ByProxy map[string]int `json:"by_proxy,omitempty"`
+	// Peeled is how many tellers have taken their layer off.
+	Peeled int `json:"peeled,omitempty"`
+	// Reason is why it was cancelled, and by whom.
+	Reason string                `json:"reason,omitempty"`
+	Result *tally.Result         `json:"result,omitempty"`
+	File   *association.Document `json:"file,omitempty"`
+}
+
+// IsSecret tells whether ballots are sealed.
+func (q *Question) IsSecret() bool { return len(q.Tellers) > 0 }
+
+// IsOver tells whether its state is final.
+func (v *Vote) IsOver() bool { return v.State != Open && v.State != Sealed }
+
+// TakesBallots tells whether it does on a day.
+func (v *Vote) TakesBallots(today association.Day) bool {
+	return v.State == Open && (v.Until == "" || today <= v.Until)
+}
+
+// Ref names a vote. One by itself has the id of its sitting.
+type Ref struct{ Sitting, Vote string }
+
+func onVote(r Ref, f func(step, *Vote) error) func(step) error {
+	return func(t step) error {
+		if v := t.Vote(r.Vote); v != nil {
+			return f(t, v)
+		}
+		return association.ErrNotFound
+	}
+}
+
+// Start opens a vote by itself, for those who are members today, or for the people of a circle.
+func (s Service) Start(ctx context.Context, by *people.Person, circle string, terms Terms, q Question) error {
+	return s.create(ctx, by, &Sitting{ID: q.ID, Circle: circle, Terms: terms}, func(t step) (err error) {
+		t.Day = t.Today
+		if t.Roll, err = s.currentRoll(ctx, t.Sitting); err != nil {
+			return err
+		}
+		association.Put(t.Step, rollKey, &t.Roll)
+		return s.addVote(t, q)
+	})
+}
+
+// Ask opens a vote in an assembly that has its quorum, or records a show of hands.
+func (s Service) Ask(ctx context.Context, by *people.Person, id string, q Question) error {
+	q.Until = ""
+	err := s.preside(ctx, by, id, Begun, func(t step) error {
+		if t.Vote(q.ID) != nil {
+			return nil
+		}
+		return s.addVote(t, q)
+	})
+	if err != nil {
+		return err
+	}
+	return s.Publish(ctx, by, Ref{id, q.ID})
+}
+
+func (s Service) addVote(t step, q Question) error {
+	err := cmp.Or(association.CheckName(q.Title), association.CheckTexts(4000, q.Text),
+		association.CheckTexts(100, slices.Concat(q.Grades, q.Candidates)...))
+	switch {
+	case err != nil:
+		return err
+	case !isID(q.ID) || len(t.Votes) >= votesMax:
+		return refuse("affairs.too-many")
+	case q.Check() != nil || len(q.Candidates) > candidatesMax || len(q.Grades) > gradesMax ||
+		q.Seats > len(q.Candidates):
+		return association.Refuse(phrase.New("vote.bad-rules", candidatesMax, gradesMax))
+	case q.Until != "" && q.Until < t.Today:
+		return refuse("vote.past")
+	case t.Voices() < max(1, t.Needed()):
+		return association.Refuse(phrase.New("vote.few-voices", t.Voices(), max(1, t.Needed())))
+	case q.IsSecret() && t.Voices() < castersMin:
+		return refuse("vote.few-for-secret")
+	}
+	v := &Vote{Question: q, Number: len(t.Votes) + 1, State: Open}
+	if h := q.Hands; h != nil {
+		v.Cast = h[0] + h[1] + h[2]
+		if t.Assembly == nil || !q.IsMotion() || q.IsSecret() || slices.Min(h[:]) < 0 || v.Cast == 0 ||
+			max(v.Cast, slices.Max(h[:])) > t.Voices() {
+			return association.Refuse(phrase.New("vote.bad-hands", t.Voices()))
+		}
+		v.count(v.shownHands())
+	}
+	v.Tellers, err = s.tellers(q.Tellers)
+	t.saveVote(v)
+	return err
+}
+
+// envelope is the ballot of a voter. It is written once, and never changed or deleted.
+type envelope struct {
+	// By is the id of the person who cast it, and ByName her name if it is not her own.
+	By     string `json:"by"`
+	ByName string `json:"by_name,omitempty"`
+	// Content is the tracking code and the marks; in a secret vote, sealed.
+	Content []byte `json:"content"`
+}
+
+func (v *Vote) ballotKey(voter string) string { return ballotKeys + v.ID + "/" + voter }
+
+// Right is why somebody may cast the ballot of a voter; "": she may not.
+type Right string
+
+// OnPaper is that of who presides, for a voter without a login, unless the vote is secret.
+const (
+	Own     Right = "own"
+	ByProxy Right = "proxy"
+	OnPaper Right = "paper"
+)
+
+// right is the one place that says who may cast which ballot.
+func (m *Sitting) right(v *Vote, voter *Voter) Right {
+	if !voter.hasVote() || !m.hasVoice(voter) {
+		return ""
+	}
+	holder, acts := m.Holder(voter), voter
+	if !m.IsPresent(voter) {
+		acts = holder
+	}
+	switch {
+	case voter.Person == m.Reader.ID && acts == voter:
+		return Own
+	case holder != nil && holder.Person == m.Reader.ID && m.IsPresent(holder) &&
+		(m.Assembly == nil || acts == holder || voter.Person == ""):
+		return ByProxy
+	case m.Presides && acts.Person == "" && !v.IsSecret() && (holder == nil || holder.Person == ""):
+		return OnPaper
+	}
+	return ""
+}
+
+// Paper is a ballot that somebody may cast, or that was cast in her name.
+type Paper struct {
+	*Voter
+	Right Right
+	// Cast says that it is in the box, and By who else than the voter put it there.
+	Cast bool
+	By   string
+}
+
+// Papers lists those of a person, her own first.
+func (s Service) Papers(ctx context.Context, by *people.Person, r Ref) (all []Paper, err error) {
+	err = s.view(ctx, by, r.Sitting, onVote(r, func(t step, v *Vote) error {
+		var own, others []Paper
+		for _, voter := range t.Roll {
+			p := Paper{Voter: voter, Right: t.right(v, voter)}
+			if voter.Person != by.ID && (p.Right == "" || v.State != Open) {
+				continue
+			}
+			e, err := association.Get[envelope](ctx, t.Step, v.ballotKey(voter.ID))
+			if err == nil {
+				p.Cast, p.By = true, e.ByName
+			} else if !errors.Is(err, association.ErrNotFound) {
+				return err
+			}
+			if voter.Person == by.ID {
+				own = append(own, p)
+			} else {
+				others = append(others, p)
+			}
+		}
+		all = slices.Concat(own, others)
+		return nil
+	}))
+	return all, err
+}
+
+// Cast adds the ballot of a voter, and gives the code by which it is found among the published ones. The first ballot
+// for a voter counts. The code of a secret one is stored only inside it.
+func (s Service) Cast(ctx context.Context, by *people.Person, r Ref, voter string, marks tally.Marks) (string, error) {
+	code := rand.Text()[:codeLength]
+	return code, s.change(ctx, by, r.Sitting, onVote(r, func(t step, v *Vote) error {
+		right := t.right(v, t.Voter(voter))
+		switch {
+		case !v.TakesBallots(t.Today):
+			return refuse("vote.closed")
+		case right == "":
+			return association.ErrDenied
+		case !v.Fits(marks):
+			return refuse("vote.bad-marks")
+		}
+		_, err := association.Get[envelope](ctx, t.Step, v.ballotKey(voter))
+		if !errors.Is(err, association.ErrNotFound) {
+			return cmp.Or(err, refuse("vote.twice"))
+		}
+		if right == ByProxy || !t.IsPresent(t.Voter(voter)) { // a proxy that was used and taken back still counts
+			holder := t.Proxies[voter].Holder
+			if set(&v.ByProxy, holder, v.ByProxy[holder]+1); v.ByProxy[holder] > t.ProxiesMax {
+				return refuse("vote.proxies-max")
+			}
+		}
+		e := &envelope{By: by.ID}
+		if right != Own {
+			e.ByName = by.Label()
+		}
+		e.Content, err = v.seal(r, append([]byte(code), marks...))
+		association.Put(t.Step, v.ballotKey(voter), e)
+		v.Cast++
+		t.saveVote(v)
+		return err
+	}))
+}

@@ -1,0 +1,108 @@
+package vote
+
+// Pages, published files and minutes say the same things in the same words.
+
+import (
+	"cmp"
+	"strings"
+
+	"grange/internal/association"
+	"grange/internal/association/vote/tally"
+	"grange/internal/phrase"
+)
+
+// Words say who signed as what, and when.
+func (s Signature) Words(settings *association.Settings) phrase.Phrase {
+	if s.Office == association.Chair {
+		return phrase.New("minutes.chair", s.Name, When(s.Time, settings))
+	}
+	return phrase.New("minutes.secretary", s.Name, When(s.Time, settings))
+}
+
+// Attendance says how many votes are in the room.
+func (m *Sitting) Attendance() phrase.Phrase {
+	return m.withQuorum(phrase.New("assembly.voices", m.Voices(), len(m.Electors())))
+}
+
+// Turnout says how many have voted.
+func (m *Sitting) Turnout(v *Vote) phrase.Phrase {
+	p := phrase.New("vote.turnout", v.Cast, len(m.Electors()))
+	if m.Assembly != nil {
+		return p
+	}
+	return m.withQuorum(p)
+}
+
+func (m *Sitting) withQuorum(p phrase.Phrase) phrase.Phrase {
+	if m.Needed() == 0 {
+		return p
+	}
+	return phrase.New("vote.quorum", p, m.Needed())
+}
+
+// Manner says whether a vote is secret.
+func (v *Vote) Manner() phrase.Phrase {
+	if v.Hands != nil {
+		return phrase.New("vote.by-hands")
+	}
+	if !v.IsSecret() {
+		return phrase.New("vote.by-name")
+	}
+	var names []string
+	for _, t := range v.Tellers {
+		names = append(names, t.Name)
+	}
+	return phrase.New("vote.in-secret", strings.Join(names, ", "))
+}
+
+// Rule says what it takes to win.
+func (v *Vote) Rule() phrase.Phrase {
+	switch v.Majority {
+	case "":
+		return phrase.New("vote.judgment", v.Seats)
+	case tally.Simple:
+		return phrase.New("vote.simple")
+	case tally.Absolute:
+		return phrase.New("vote.absolute")
+	default:
+		return phrase.New("vote.qualified", v.Majority)
+	}
+}
+
+// Outcome says what was decided, or why nothing was.
+func (v *Vote) Outcome() phrase.Phrase {
+	switch v.State {
+	case Open:
+		if v.Until != "" {
+			return phrase.New("vote.open-until", v.Until.Time())
+		}
+		return phrase.New("vote.open")
+	case Sealed:
+		return phrase.New("vote.sealed", v.NextTeller().Name)
+	case NoQuorum:
+		return phrase.New("vote.no-quorum")
+	case TooFew:
+		return phrase.New("vote.too-few")
+	case Cancelled:
+		return phrase.New("vote.cancelled", v.Reason)
+	case Counted:
+	}
+	if m := v.Result.Motion; m != nil && m.Adopted {
+		return phrase.New("vote.adopted", m.Yes, m.No, m.Abstain)
+	} else if m != nil {
+		return phrase.New("vote.rejected", m.Yes, m.No, m.Abstain)
+	}
+	var elected, undecided []string
+	for _, p := range v.Result.Ranking {
+		if p.Elected {
+			elected = append(elected, p.Candidate)
+		} else if p.Undecided {
+			undecided = append(undecided, p.Candidate)
+		}
+	}
+	chosen := phrase.New("vote.chosen", cmp.Or(strings.Join(elected, ", "), "–"))
+	if undecided != nil {
+		return phrase.New("vote.tie", chosen, strings.Join(undecided, ", "))
+	}
+	return chosen
+}
