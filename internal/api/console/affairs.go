@@ -19,7 +19,7 @@ import (
 const ourAffairs = access.PeopleReadGroups
 
 var affairsRoutes = slices.Concat(
-	membershipRoutes, registerRoutes, circleRoutes,
+	membershipRoutes, registerRoutes, circleRoutes, voteRoutes, assemblyRoutes,
 	[]*route{
 		page("/affairs", ourAffairs, inAffairs(showAffairs)),
 		form("/affairs", "", ourAffairs, inAffairs(changeProfile)).afterLogin(), // it says where money goes

@@ -86,6 +86,7 @@ func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
 		"office.": constants(t, "../../association", "Office"), "status.": constants(t, "../../association", "Status"),
 		"statuses.":   constants(t, "../../association", "Status"),
 		"booking.as.": constants(t, ".", "bookingKind"), "export.": constants(t, "../../association/books", "Format"),
+		"assembly.is.":  constants(t, "../../association/vote", "Stage"),
 		"site.refused.": constants(t, "../../site", "Code"),
 		"state.":        {string(people.Suspended), string(people.Leaving), string(people.Erased)},
 	} {

@@ -18,7 +18,7 @@ import (
 )
 
 // NotesMax is how many characters can be added to the minutes.
-const NotesMax = 30_000
+const NotesMax = 20_000
 
 // signers are the offices of the two people who sign.
 var signers = []association.Office{association.Chair, association.Secretary}

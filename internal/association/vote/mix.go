@@ -67,7 +67,9 @@ func (v *Vote) NextTeller() *Teller {
 }
 
 // layer binds a seal to its vote, so that a teller cannot be made to open it in another one.
-func (r Ref) layer(teller int) string { return fmt.Sprintf("ballot %s %s %d", r.Sitting, r.Vote, teller) }
+func (r Ref) layer(teller int) string {
+	return fmt.Sprintf("ballot %s %s %d", r.Sitting, r.Vote, teller)
+}
 
 func (v *Vote) mixKey() string { return fmt.Sprintf("%s%s/%d", mixKeys, v.ID, v.Peeled) }
 
