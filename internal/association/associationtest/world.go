@@ -8,6 +8,7 @@ import (
 	"grange/internal/mailbox/mailboxtest"
 	"grange/internal/mta/mtatest"
 	"grange/internal/people"
+	"grange/internal/store/storetest"
 )
 
 // World is one node. Its methods end the test when they fail.
@@ -19,8 +20,9 @@ type World struct {
 }
 
 // New makes "The Barn", without anybody.
-func New(t testing.TB) *World {
-	w := &World{World: mtatest.New(t), t: t}
+func New(t testing.TB, options ...storetest.Option) *World {
+	boxes := mailboxtest.On(t, storetest.New(t, options...))
+	w := &World{World: mtatest.On(t, boxes, mtatest.NewInternet(t)), t: t}
 	w.Affairs = association.New(association.Options{
 		Store: w.Store, Catalog: w.Catalog, People: w.People, MTA: w.MTA, Now: w.Now,
 		Name: "The Barn", URL: "https://example.org",

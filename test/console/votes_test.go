@@ -1,0 +1,25 @@
+//go:build accept
+
+package main
+
+import (
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// Somebody joins, pays, votes on a phone and reads the result, and the minutes are signed. A node dies during the vote.
+func TestNewcomerJoinsPaysVotesAndReadsTheSignedMinutes(t *testing.T) {
+	c := newCluster(t)
+	c.grange("person", "create", "cleo", "--password-file", filepath.Join(c.Dir, "password"))
+	c.grange("mail", "domain", "add", "barn.example")
+	c.grange("mail", "address", "add", "cleo@barn.example", "--person", "cleo")
+	browse(t, "votes.js", c)
+	said, err := exec.CommandContext(t.Context(), c.program, "association", "vote", "tally",
+		filepath.Join(c.Dir, "ballots.txt")).CombinedOutput()
+	want := "1 Zoé Excellent elected 2 Yann Good elected 3 Xavier Poor -"
+	if !strings.Contains(strings.Join(strings.Fields(string(said)), " "), want) {
+		t.Errorf("the published file is counted as %s (%v), want %s", said, err, want)
+	}
+}
