@@ -63,7 +63,7 @@ async function bank(bob) {
   await sees(bob, /53,347.80\s€/);
   await look(bob, "books-entries");
   await upload(bob, lines + `${today};FEE;-1,00\n`.repeat(52));
-  await sees(bob, "New lines: 52. In the books already: 3.");
+  await sees(bob, "New lines: 52. Imported before: 3.");
   await bob.selectOption("#category3", "");
   await send(bob, "Book");
   await sees(bob, "New lines: 2.");

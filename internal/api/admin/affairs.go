@@ -128,6 +128,7 @@ func showBalance(r *http.Request, b books.Books, year int) (any, error) {
 	add("expenses", y.Expenses)
 	add("assets", y.Assets)
 	add("liabilities", y.Liabilities)
+	lines = append(lines, AccountBalance{"liabilities", "12", "Result of the year", y.Result.String()})
 	return Balance{
 		Year: y.Name, First: string(y.First), Last: string(y.Last), Closed: y.Closed != nil, Entries: y.Count,
 		Opening: y.Opening.String(), Income: y.Income.Total().String(), Expenses: y.Expenses.Total().String(),

@@ -82,7 +82,7 @@ func (c *call) receiveLongForm(room int64, take func(name string, file io.Reader
 		for range fieldsMax {
 			part, err := form.NextPart()
 			switch {
-			case err == io.EOF: //nolint:errorlint // a wrapped one is a form that broke off
+			case err == io.EOF: // a wrapped one is a form that broke off
 				return nil
 			case err != nil || part.FileName() != "" && taken:
 				return errForm

@@ -73,7 +73,7 @@ var chart = []struct{ key, synonyms string }{
 	{"account.618", ""},
 	{"account.622", ""},
 	{"account.623", "publicity, communication"},
-	{"account.625", "travel, deplacements"},
+	{"account.625", "travel, déplacements"},
 	{"account.626", "internet, telephone, postage"},
 	{"account.627", "bank, banque"},
 	{"account.6281", ""},

@@ -86,7 +86,7 @@ func TestAListWithOneWrongLineBooksNothing(t *testing.T) {
 	w := newWorld(t)
 	for _, line := range []string{
 		"2022-02-30,a,1,dues", "2022-01-02,a,1.005,dues", "2022-01-02,a,12,50,dues", "2022-01-02,a,1,999",
-		`2022-01-02,"a,1,dues`, "2022-01-02,a,,dues", "2022-01-02,a", "2122-01-02,a,1,dues",
+		`2022-01-02,"a,1,dues`, "2022-01-02,a,,dues", "2022-01-02,a", "2122-01-02,a,1,dues", "date,text,amount,category",
 	} {
 		w.refused(failure(w.books.ImportList(t.Context(), []byte("2022-01-01,a,1,dues\n\n"+line), Bank)), "line 3")
 	}

@@ -148,6 +148,9 @@ func (h header) has(names string) bool { return h.index(names) >= 0 }
 func findHeader(rows []association.Row) (header, []association.Row) {
 	const linesAbove, columnsMax = 20, 200
 	for i, row := range rows[:min(len(rows), linesAbove)] {
+		if _, err := parseDay(row.Cells[0]); err == nil && len(row.Cells) > 2 && row.Cells[2] != "" {
+			break // a payment must not be skipped as a title
+		}
 		var h header
 		for _, cell := range row.Cells[:min(len(row.Cells), columnsMax)] {
 			h = append(h, strings.TrimSuffix(strings.TrimSuffix(simplified(cell), " euros"), " eur"))
