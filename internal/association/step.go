@@ -54,6 +54,13 @@ func (s *Service) View(ctx context.Context, partition string, f func(*Step) erro
 	return s.repeat(ctx, partition, false, f)
 }
 
+// Peek is View without the one moment: f is called once, and each record is as new as those read before it, or newer.
+// It is for pages of a partition that many write at once, where View would start again until they are done.
+func (s *Service) Peek(ctx context.Context, partition string, f func(*Step) error) error {
+	_, err := s.attempt(ctx, partition, false, f)
+	return err
+}
+
 func (s *Service) repeat(ctx context.Context, partition string, stores bool, f func(*Step) error) error {
 	for range 100 {
 		began := time.Now()

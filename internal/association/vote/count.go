@@ -134,7 +134,7 @@ func (s Service) Ballots(ctx context.Context, by *people.Person, r Ref) (all []t
 func (s Service) Publish(ctx context.Context, by *people.Person, r Ref) error {
 	var file []byte
 	err := s.view(ctx, by, r.Sitting, onVote(r, func(t step, v *Vote) error {
-		if file = nil; v.State != Counted || v.File != nil {
+		if v.State != Counted || v.File != nil {
 			return nil
 		}
 		ballots, err := t.ballots(ctx, v)

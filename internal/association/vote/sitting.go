@@ -239,8 +239,9 @@ func (s Service) within(ctx context.Context, run stepper, by *people.Person, id 
 	})
 }
 
+// view does not wait for a pause between ballots. What it must see together is final before a state says so.
 func (s Service) view(ctx context.Context, by *people.Person, id string, f func(step) error) error {
-	return s.within(ctx, s.Affairs.View, by, id, f)
+	return s.within(ctx, s.Affairs.Peek, by, id, f)
 }
 
 func (s Service) change(ctx context.Context, by *people.Person, id string, f func(step) error) error {
@@ -338,7 +339,7 @@ func (s Service) List(ctx context.Context, by *people.Person, l Series, from int
 	}
 	for _, id := range ids {
 		var m *Sitting
-		err := s.Affairs.View(ctx, partitions+id, func(t *association.Step) (err error) {
+		err := s.Affairs.Peek(ctx, partitions+id, func(t *association.Step) (err error) {
 			if readsAll {
 				m, err = readHead(ctx, t)
 			} else {
