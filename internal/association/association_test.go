@@ -248,3 +248,26 @@ func TestACircleKeepsWhatItsMembersNote(t *testing.T) {
 		b.refused(err, "not found")
 	}
 }
+
+func TestNewAddressesFromASpreadsheetGiveNobodyAVote(t *testing.T) {
+	b := newBarn(t)
+	b.Must(b.load("reference,name,status\nADA23456,Ada,user"))
+	b.Must(b.load("reference,name,address\nADA23456,Ada,Lille"))
+	b.refused(b.load("reference,name,since\nADA23456,Ada,2020-01-01"), "status")
+	b.is("Lille false", b.party("ADA23456").Address, b.party("ADA23456").Is(member, "2040-03-10"))
+}
+
+func TestWhoHasLeftComesBackOnlyByHerWishAndAnOfficersAnswer(t *testing.T) {
+	b, ctx := newBarn(t), t.Context()
+	ada, _ := b.Login("ada")
+	id := b.Admit(ada).ID
+	b.Must(b.Affairs.Resign(ctx, ada, id, member))
+	b.refused(b.Affairs.Answer(ctx, b.secretary, id, member, true), "meanwhile") // from an old page
+	b.Must(b.Affairs.Pledge(ctx, ada, id, member, 100))
+	b.pay(b.Affairs, id, "2040-03-10")
+	b.is("false", b.party(id).Is(member, "2040-04-01"))
+	b.Must(b.Affairs.Answer(ctx, b.secretary, id, member, true))
+	b.is("true <nil>", b.party(id).Is(member, "2040-04-01"), b.party(id).Pledged(member))
+	b.Must(b.Affairs.Resign(ctx, ada, id, member))
+	b.is("false", b.party(id).Is(member, "2040-04-01"))
+}

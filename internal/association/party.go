@@ -85,6 +85,15 @@ func (p *Party) PeriodOn(s Status, d Day) *Period {
 	return nil
 }
 
+func (p *Party) hasHad(s Status) bool {
+	return slices.ContainsFunc(p.Periods, func(one Period) bool { return one.Status == s })
+}
+
+// stays tells whether it has a status without a last day.
+func (p *Party) stays(s Status) bool {
+	return slices.ContainsFunc(p.Periods, func(one Period) bool { return one.Status == s && one.Until == "" })
+}
+
 // PaidUntil is "" if nothing is known.
 func (p *Party) PaidUntil(s Status) (until Day) {
 	for _, one := range p.Periods {

@@ -102,7 +102,7 @@ func (t *Step) AddParty(ctx context.Context, c Contact) (*Party, error) {
 	return p, t.save(ctx, p, "")
 }
 
-// RecordPayment notes one, once for its id. Dues admit who has asked for their status or never had it: the human who
+// RecordPayment notes one, once for its id. Dues admit who has never had their status: the human who
 // books them decides so. They do not bring back somebody whose time was ended.
 func (t *Step) RecordPayment(ctx context.Context, partyID string, paid Payment) error {
 	return t.edit(ctx, partyID, func(p *Party) error {
@@ -113,10 +113,14 @@ func (t *Step) RecordPayment(ctx context.Context, partyID string, paid Payment) 
 
 func (t *Step) pay(p *Party, paid Payment) {
 	if s := paid.Status; s != "" {
-		if p.Pledged(s) != nil || !slices.ContainsFunc(p.Periods, func(one Period) bool { return one.Status == s }) {
+		if !p.hasHad(s) {
 			p.admit(s, paid.Day)
 		}
-		p.dropPledge(s)
+		if p.stays(s) {
+			p.dropPledge(s)
+		} else if asked := p.Pledged(s); asked != nil {
+			asked.Amount = 0 // it is paid, and still waits for an officer
+		}
 		paid.Until = p.covers(t.Settings, s, paid.Day)
 	}
 	if !slices.ContainsFunc(p.Payments, func(one Payment) bool { return one.ID == paid.ID }) {
@@ -217,7 +221,7 @@ func (s *Service) Save(ctx context.Context, by people.Actor, said *Party, versio
 		before := p.Person
 		for _, status := range Statuses {
 			if p.Is(status, t.Today) && !said.Is(status, t.Today.Add(1, 0, 0)) {
-				p.dropPledge(status) // else its dues would bring it back
+				p.dropPledge(status)
 			}
 		}
 		p.Person, p.Contact, p.NoVote, p.Periods = said.Person, said.Contact, said.NoVote, said.Periods
@@ -253,6 +257,9 @@ func (t *Step) dropIfNothing(p *Party) bool {
 func (s *Service) Answer(ctx context.Context, by people.Actor, id string, status Status, admit bool) error {
 	return s.keep(ctx, by, id, func(t *Step) error {
 		return t.edit(ctx, id, func(p *Party) error {
+			if admit && p.Pledged(status) == nil && !p.stays(status) {
+				return Refuse(phrase.New("affairs.changed"))
+			}
 			if !admit {
 				p.dropPledge(status)
 			} else if p.admit(status, t.Today); cmp.Or(p.Pledged(status), &Pledge{}).Amount == 0 {
@@ -328,6 +335,7 @@ func (t *Step) pledge(p *Party, s Status, amount Cents) error {
 // Resign has a person end a status of a party of hers with today, or take back that she has asked for it.
 func (s *Service) Resign(ctx context.Context, by *people.Person, id string, status Status) error {
 	return s.own(ctx, by, id, func(t *Step, p *Party) error {
+		p.Periods = slices.DeleteFunc(p.Periods, func(one Period) bool { return one.Status == status && one.Since > t.Today })
 		if p.dropPledge(status); p.Is(status, t.Today) {
 			p.PeriodOn(status, t.Today).Until = t.Today
 		}

@@ -102,7 +102,7 @@ func (t *Step) importRows(ctx context.Context, header []string, rows []Row) erro
 			cells[header[n]] = cell
 		}
 		said := &Party{ID: NewID()}
-		if err := t.fill(said, cells); err != nil {
+		if err := t.fill(said, cells, true); err != nil {
 			return rows[i].Blame(err)
 		}
 		p := known[byName(said.Contact)]
@@ -116,13 +116,14 @@ func (t *Step) importRows(ctx context.Context, header []string, rows []Row) erro
 		}
 		p = cmp.Or(p, &Party{ID: said.ID})
 		before := p.Person
-		err = rows[i].Blame(cmp.Or(t.fill(p, cells), t.takeOverRequest(ctx, p), t.save(ctx, p, before)))
+		err = rows[i].Blame(cmp.Or(t.fill(p, cells, known[p.ID] == nil), t.takeOverRequest(ctx, p), t.save(ctx, p, before)))
 		note(p)
 	}
 	return err
 }
 
-func (t *Step) fill(p *Party, cells map[string]string) (err error) {
+// fill takes a line without a status for a member only if the party is new, or has been one.
+func (t *Step) fill(p *Party, cells map[string]string, isNew bool) (err error) {
 	wrong := func(column string) error {
 		return Refuse(phrase.New("affairs.cell", fmt.Sprintf("%.40s", cells[column]), column))
 	}
@@ -144,10 +145,12 @@ func (t *Step) fill(p *Party, cells map[string]string) (err error) {
 	}
 	said, err := ParsePeriod(cmp.Or(Status(english(cells["status"])), Member), cells["since"], cells["until"],
 		cells["paid_until"])
-	switch {
+	switch unsaid := cells["status"] == "" && !isNew && !p.hasHad(Member); {
 	case err != nil || said.Status == "none":
 		return err
-	case !slices.Contains(Statuses, said.Status):
+	case unsaid && said == Period{Status: Member}:
+		return nil
+	case unsaid || !slices.Contains(Statuses, said.Status):
 		return wrong("status")
 	}
 	p.mergePeriod(said, t.Today)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -46,12 +45,12 @@ func (s *Service) Change(ctx context.Context, partition string, f func(*Step) er
 		return err
 	}
 	defer s.turn.Release(1)
-	return s.repeat(ctx, partition, true, f)
+	return record.Retry(ctx, func() (bool, error) { return s.attempt(ctx, partition, true, f) })
 }
 
 // View has f read as of one moment. f is called again if something changed while it read. What it writes is dropped.
 func (s *Service) View(ctx context.Context, partition string, f func(*Step) error) error {
-	return s.repeat(ctx, partition, false, f)
+	return record.Retry(ctx, func() (bool, error) { return s.attempt(ctx, partition, false, f) })
 }
 
 // Peek is View without the one moment: f is called once, and each record is as new as those read before it, or newer.
@@ -59,21 +58,6 @@ func (s *Service) View(ctx context.Context, partition string, f func(*Step) erro
 func (s *Service) Peek(ctx context.Context, partition string, f func(*Step) error) error {
 	_, err := s.attempt(ctx, partition, false, f)
 	return err
-}
-
-func (s *Service) repeat(ctx context.Context, partition string, stores bool, f func(*Step) error) error {
-	for range 100 {
-		began := time.Now()
-		if again, err := s.attempt(ctx, partition, stores, f); !again {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(rand.N(min(time.Since(began), time.Second) + time.Millisecond)): //nolint:gosec // no secret
-		}
-	}
-	return store.ErrUnavailable
 }
 
 func (s *Service) attempt(

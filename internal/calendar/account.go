@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -246,19 +245,11 @@ func (t *step) stamp() int64 {
 // change carries out a step, and then delivers what it has posted. f is called again when another node came first.
 func (s *Service) change(ctx context.Context, o Owner, keys [][]byte, f func(*step) error) error {
 	var t *step
-	err := s.inTurn(ctx, o.account, func() (err error) {
-		for range 100 {
-			began := time.Now()
-			if t, err = s.attempt(ctx, o, keys, f); !errors.Is(err, store.ErrPrecondition) {
-				return err
-			}
-			select {
-			case <-ctx.Done():
-				return ctx.Err()
-			case <-time.After(rand.N(min(time.Since(began), time.Second) + time.Millisecond)): //nolint:gosec // no secret
-			}
-		}
-		return store.ErrUnavailable
+	err := s.inTurn(ctx, o.account, func() error {
+		return record.Retry(ctx, func() (again bool, err error) {
+			t, err = s.attempt(ctx, o, keys, f)
+			return errors.Is(err, store.ErrPrecondition), err
+		})
 	})
 	if err != nil {
 		return err

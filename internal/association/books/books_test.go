@@ -320,3 +320,10 @@ func TestBooksAndLocksComeBackFromABackup(t *testing.T) {
 	w.equal(w.locked(w.books.s, after.Entries[2].Documents[0]) == photograph, true)
 	w.refused(failure(w.books.Book(ctx, paid("2022-12-31", 1, gifts))), "closed for good")
 }
+
+func TestAnOpeningThatDiffersFromLastYearsEndIsNotImportedOnTop(t *testing.T) {
+	w := newWorld(t)
+	w.assembly()
+	w.refused(failure(w.books.ImportList(t.Context(), []byte("2023-01-01,Bank,15231,opening"), Bank)), "15230.91")
+	w.equal(w.report(2023).Closing, Cents(1523091))
+}

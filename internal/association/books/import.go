@@ -98,10 +98,16 @@ func (b Books) importLines(
 				Day: p.Day, Text: cmp.Or(p.Text, p.Who, "?"), Amount: p.Amount, Debit: p.account, Credit: c.Category,
 				Who: c.Who, Party: c.Party, Circle: c.Circle,
 			}}
+			var carried Cents
+			if e.opens() {
+				carried = l.carried(o.Year)[p.account]
+			}
 			switch {
-			case p.Imported != nil || e.opens() && l.carried(l.yearOf(p.Day).Name)[p.account] == p.Amount:
+			case p.Imported != nil || carried == p.Amount:
 				o.Known++
 			case p.Unpaid != "" || c.Category == "" && !c.Same:
+			case carried != 0:
+				err = association.Refuse(phrase.New("books.opening-differs", carried.String()))
 			case c.Match != cmp.Or(p.Match, &Entry{}).Number || c.Same && p.Match == nil:
 				err = association.Refuse(phrase.New("affairs.changed"))
 			case c.Same:

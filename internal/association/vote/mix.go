@@ -99,8 +99,8 @@ func (t step) passOn(ctx context.Context, v *Vote, contents [][]byte) error {
 	return err
 }
 
-// Peel has a teller take her layer off, with the private keys of her session. The last one sees the result no sooner
-// than it is stored, so she cannot hold back one that she dislikes.
+// Peel has a teller take her layer off, with the private keys of her session. The last one is shown the result no
+// sooner than it is stored. With the stored bytes she can read it before.
 func (s Service) Peel(ctx context.Context, by *people.Person, keys [][]byte, r Ref) error {
 	err := s.change(ctx, by, r.Sitting, onVote(r, func(t step, v *Vote) error {
 		if next := v.NextTeller(); next == nil || next.Person != by.ID {
