@@ -232,9 +232,10 @@ func TestACircleKeepsWhatItsMembersNote(t *testing.T) {
 	b.refused(b.Affairs.AddNote(ctx, eve, g.ID, n), "not allowed")
 	var documents [2]association.Document
 	for i := range documents { // the form is sent twice
-		documents[i], err = b.Affairs.PutDocument(ctx, "offer.txt", strings.NewReader("80"), time.Time{})
+		documents[i], err = b.Affairs.PutNoteDocument(ctx, ada, "offer.txt", strings.NewReader("80"))
 		n.Document = &documents[i]
 		b.Must(errors.Join(err, b.Affairs.AddNote(ctx, ada, g.ID, n)))
+		b.Affairs.Discard(ctx, documents[i])
 	}
 	kept, err := b.Affairs.OpenDocument(ctx, documents[0].ID)
 	b.Must(err)

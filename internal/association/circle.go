@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"slices"
 
 	"grange/internal/access"
@@ -36,6 +37,7 @@ type Note struct {
 	ID       string    `json:"id"`
 	Day      Day       `json:"day"`
 	By       string    `json:"by"` // the id of a person
+	Added    Day       `json:"added,omitempty"`
 	Text     string    `json:"text"`
 	Document *Document `json:"document,omitempty"`
 	// Withdrawn is the id of who has struck it out. Its document is deleted then, and its text stays.
@@ -68,7 +70,7 @@ func (s *Settings) Leads(p *people.Person, g *people.Group) bool {
 // SetCircle makes a group a circle, or changes it; with nil it is none any more, and its notes are kept. Only who looks
 // after the group can have one of its calendars shown.
 func (s *Service) SetCircle(ctx context.Context, by *people.Person, g *people.Group, c *Circle) error {
-	return s.Change(ctx, Affairs, func(t *Step) error {
+	return s.paced(ctx, by, func(t *Step) error {
 		was, err := Get[Circle](ctx, t, circleKeys+g.ID)
 		switch Put(t, circleKeys+g.ID, c); {
 		case err != nil && !errors.Is(err, ErrNotFound):
@@ -101,11 +103,20 @@ func (s *Service) Notes(ctx context.Context, group string) ([]*Note, error) {
 	return viewed(ctx, s, func(t *Step) ([]*Note, error) { return t.notes(ctx, group) })
 }
 
-// AddNote has a member of a circle add one under an id from NewID, once. A document that is not taken is deleted.
+// PutNoteDocument stores a file for AddNote. The caller calls Discard afterwards, in any case.
+func (s *Service) PutNoteDocument(
+	ctx context.Context, by *people.Person, name string, body io.Reader,
+) (Document, error) {
+	if err := s.Pace(by); err != nil {
+		return Document{}, err
+	}
+	return s.putLoose(ctx, name, body)
+}
+
+// AddNote has a member of a circle add one under an id from NewID, once.
 func (s *Service) AddNote(ctx context.Context, by *people.Person, group string, n Note) error {
-	n.By, n.Withdrawn = by.ID, ""
-	taken := false
-	err := s.Change(ctx, Affairs, func(t *Step) error {
+	return s.paced(ctx, by, func(t *Step) error {
+		n.By, n.Added, n.Withdrawn = by.ID, t.Today, ""
 		all, err := t.notes(ctx, group)
 		var bytes int64
 		for _, one := range append(all, &n) {
@@ -121,35 +132,40 @@ func (s *Service) AddNote(ctx context.Context, by *people.Person, group string, 
 		case err != nil || slices.ContainsFunc(all, func(one *Note) bool { return one.ID == n.ID }):
 			return err
 		}
-		Put(t, n.key(group), &n)
-		taken = true // or it may be, whatever the store answers
-		return nil
+		if Put(t, n.key(group), &n); n.Document == nil {
+			return nil
+		}
+		return t.keepDocument(ctx, *n.Document)
 	})
-	if !taken && n.Document != nil {
-		return errors.Join(err, s.DeleteDocument(ctx, *n.Document))
-	}
-	return err
 }
 
-// WithdrawNote has its author, or who leads the circle, strike one out.
+// MayWithdraw tells whether somebody can strike a note out: who leads the circle, and for a week its author. After that
+// it is the circle's, and who leaves in anger cannot take years of minutes with her.
+func (s *Settings) MayWithdraw(p *people.Person, g *people.Group, n *Note, today Day) bool {
+	return s.Leads(p, g) || n.By == p.ID && p.Belongs(g.ID) && today <= n.Added.Add(0, 0, 7)
+}
+
+// WithdrawNote strikes one out.
 func (s *Service) WithdrawNote(ctx context.Context, by *people.Person, g *people.Group, id string) error {
 	var document *Document
-	err := s.Change(ctx, Affairs, func(t *Step) error {
+	err := s.paced(ctx, by, func(t *Step) error {
 		all, err := t.notes(ctx, g.ID)
 		i := slices.IndexFunc(all, func(n *Note) bool { return n.ID == id })
 		if i < 0 || err != nil {
 			return cmp.Or(err, ErrNotFound)
 		}
 		n := all[i]
-		if (n.By != by.ID || !by.Belongs(g.ID)) && !t.Settings.Leads(by, g) {
+		if !t.Settings.MayWithdraw(by, g, n, t.Today) {
 			return ErrDenied
 		}
 		document, n.Document, n.Withdrawn = n.Document, nil, cmp.Or(n.Withdrawn, by.ID)
-		Put(t, n.key(g.ID), n)
+		if Put(t, n.key(g.ID), n); document != nil {
+			Put(t, looseKeys+document.ID, &loose{Discarded: true})
+		}
 		return nil
 	})
-	if err != nil || document == nil {
-		return err
+	if err == nil && document != nil {
+		s.Discard(ctx, *document)
 	}
-	return s.DeleteDocument(ctx, *document)
+	return err
 }

@@ -1,6 +1,7 @@
 package association
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -12,7 +13,6 @@ import (
 	"grange/internal/catalog"
 	"grange/internal/checksum"
 	"grange/internal/index/engine"
-	"grange/internal/index/object"
 	"grange/internal/phrase"
 	"grange/internal/store"
 )
@@ -21,7 +21,12 @@ const (
 	// DocumentMax is the size of the largest document, in bytes.
 	DocumentMax = 25 << 20
 
-	documentKeys = "documents/"
+	documentKeys = "documents/" // objects
+	looseKeys    = "loose/"     // document
+	lockedKeys   = "locked/"    // SHA-256
+
+	// looseMax is how long a document can wait for a record that refers to it.
+	looseMax = 24 * time.Hour
 )
 
 // Document is a file that a record refers to: an invoice, signed minutes. Who may see the record may see the file.
@@ -32,9 +37,94 @@ type Document struct {
 	SHA256 string `json:"sha256"` // in hex
 }
 
-// PutDocument stores a file. Until keepUntil nobody can delete it: that is Object Lock in compliance mode. A zero time
-// sets no lock. The caller has checked the right.
+// loose is written before a document is. The step that refers to the document deletes it, unless it is discarded. So
+// a crash leaves no document behind, and none is deleted that a record has.
+type loose struct {
+	Since     time.Time `json:"since"`
+	Discarded bool      `json:"discarded,omitempty"`
+}
+
+// PutDocument stores a file that nobody can delete until keepUntil: that is Object Lock in compliance mode. The same
+// content is stored once, and kept for the longest time that was asked for. The caller has checked the right.
 func (s *Service) PutDocument(ctx context.Context, name string, body io.Reader, keepUntil time.Time) (Document, error) {
+	d, err := s.putLoose(ctx, name, body)
+	if err != nil {
+		return d, err
+	}
+	defer s.Discard(ctx, d)
+	var first *string
+	err = s.Change(ctx, Affairs, func(t *Step) (err error) {
+		if first, err = Get[string](ctx, t, lockedKeys+d.SHA256); !errors.Is(err, ErrNotFound) {
+			return err
+		}
+		first = &d.ID
+		Put(t, lockedKeys+d.SHA256, first)
+		return t.keepDocument(ctx, d)
+	})
+	if err != nil {
+		return Document{}, err
+	}
+	d.ID = *first
+	return d, s.retain(ctx, d, keepUntil)
+}
+
+func (s *Service) retain(ctx context.Context, d Document, until time.Time) error {
+	b, err := s.Store.SystemBucket(ctx, bucketName)
+	if err == nil {
+		_, err = s.Store.SetRetention(ctx, b, store.RetentionOptions{
+			Key: documentKeys + d.ID, Mode: engine.Compliance,
+			Until: until,
+		})
+	}
+	if errors.Is(err, store.ErrLocked) { // for longer
+		return nil
+	}
+	return err
+}
+
+func (t *Step) keepDocument(ctx context.Context, d Document) error {
+	l, err := Get[loose](ctx, t, looseKeys+d.ID)
+	if err != nil || l.Discarded {
+		return cmp.Or(err, ErrNotFound)
+	}
+	Put[loose](t, looseKeys+d.ID, nil)
+	return nil
+}
+
+// Discard deletes a document, now or within some days, unless a record has taken it.
+func (s *Service) Discard(ctx context.Context, d Document) {
+	s.afterStep(ctx, func(ctx context.Context) error { return s.discard(ctx, d) })
+}
+
+func (s *Service) discard(ctx context.Context, d Document) error {
+	err := s.Change(ctx, Affairs, func(t *Step) error {
+		_, err := Get[loose](ctx, t, looseKeys+d.ID)
+		Put(t, looseKeys+d.ID, &loose{Discarded: true})
+		return err
+	})
+	if errors.Is(err, ErrNotFound) {
+		return nil
+	}
+	if err == nil {
+		err = s.DeleteDocument(ctx, d)
+	}
+	if err != nil {
+		return err
+	}
+	return s.deleteRecord(ctx, looseKeys+d.ID)
+}
+
+func (s *Service) sweepDocuments(ctx context.Context) error {
+	all, err := recordsUnder[loose](ctx, s, looseKeys)
+	for key, l := range all {
+		if l.Discarded || s.Now().Sub(l.Since) > looseMax {
+			err = cmp.Or(err, s.discard(ctx, Document{ID: key[len(looseKeys):]}))
+		}
+	}
+	return err
+}
+
+func (s *Service) putLoose(ctx context.Context, name string, body io.Reader) (Document, error) {
 	if err := CheckName(name); err != nil {
 		return Document{}, err
 	}
@@ -52,8 +142,12 @@ func (s *Service) PutDocument(ctx context.Context, name string, body io.Reader, 
 			return none, nil
 		},
 	}
-	if !keepUntil.IsZero() {
-		put.Lock = object.Lock{Mode: engine.Compliance, Until: keepUntil}
+	err = s.Change(ctx, Affairs, func(t *Step) error {
+		Put(t, looseKeys+id, &loose{Since: t.Now})
+		return nil
+	})
+	if err != nil {
+		return Document{}, err
 	}
 	v, err := s.Store.PutObject(ctx, b, put)
 	if err != nil {

@@ -3,15 +3,10 @@ package association
 import (
 	"context"
 	"slices"
-	"time"
 )
 
-const (
-	// figuresLast is how long they are not counted anew: strangers ask for them.
-	figuresLast = 5 * time.Minute
-	// crowdMin is how many must have paid before it is told what people pay.
-	crowdMin = 10
-)
+// crowdMin is how many must have paid before it is told what people pay.
+const crowdMin = 10
 
 // Figures are about all who have one status.
 type Figures struct {
@@ -58,23 +53,12 @@ func (p *Party) paidInYear(s Status, last Day) (sum Cents, found bool) {
 	return sum, found
 }
 
-type countedFigures struct {
-	at time.Time
-	of map[Status]Figures
-}
-
-// Figures are those of today, for everybody. They name nobody, and may be some minutes old.
-func (s *Service) Figures(ctx context.Context) (map[Status]Figures, error) {
-	if known := s.figures.Load(); known != nil && s.Now().Sub(known.at).Abs() < figuresLast {
-		return known.of, nil
-	}
-	counted, err := viewed(ctx, s, func(t *Step) (*countedFigures, error) {
+// Figures are those of today. They name nobody.
+func (s *Service) Figures(ctx context.Context) (counted map[Status]Figures, err error) {
+	err = s.Peek(ctx, Affairs, func(t *Step) error {
 		all, err := t.Parties(ctx)
-		return &countedFigures{t.Now, Count(all, t.Today)}, err
+		counted = Count(all, t.Today)
+		return err
 	})
-	if err != nil {
-		return nil, err
-	}
-	s.figures.Store(counted)
-	return counted.of, nil
+	return counted, err
 }

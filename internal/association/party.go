@@ -24,6 +24,8 @@ var Statuses = []Status{Member, User}
 type Party struct {
 	// ID has eight capitals and digits. It is also the reference that she gives with a transfer.
 	ID string `json:"id"`
+	// FormerIDs are those of requests to join that were taken into this record. A transfer may name one of them.
+	FormerIDs []string `json:"former_ids,omitempty"`
 	// Person is the id of who logs in for it, and may speak for others, too; "": nobody does.
 	Person string `json:"person,omitempty"`
 	Contact
@@ -85,6 +87,9 @@ func (p *Party) PeriodOn(s Status, d Day) *Period {
 	return nil
 }
 
+// isNothing tells whether it has never been or paid anything.
+func (p *Party) isNothing() bool { return len(p.Periods)+len(p.Payments) == 0 }
+
 func (p *Party) hasHad(s Status) bool {
 	return slices.ContainsFunc(p.Periods, func(one Period) bool { return one.Status == s })
 }
@@ -122,16 +127,29 @@ func (p *Party) IsDue(s Status, d Day) bool { return p.PaidUntil(s) < d.Add(0, r
 
 // covers is how long dues hold that are paid on a day. Who pays every month does not pile up years.
 func (p *Party) covers(settings *Settings, s Status, d Day) Day {
+	from := d
 	switch until := p.PaidUntil(s); {
 	case !p.IsDue(s, d):
 		return until
 	case until >= d.Add(0, -renewMonths, 0):
-		d = until.Add(0, 0, 1)
+		from = until.Add(0, 0, 1)
 	}
 	if settings.ByYear {
-		return settings.YearEnd(d)
+		return settings.YearEnd(max(from, d))
 	}
-	return d.Add(1, 0, -1)
+	return from.Add(1, 0, -1)
+}
+
+// recount says anew how long the dues hold that were paid from a day on, so that it does not matter in which order
+// they were booked or taken back.
+func (p *Party) recount(settings *Settings, s Status, from Day) {
+	slices.SortStableFunc(p.Payments, func(a, b Payment) int { return cmp.Compare(a.Day, b.Day) })
+	for i, one := range p.Payments {
+		if s != "" && one.Status == s && one.Day >= from {
+			before := Party{Periods: p.Periods, Payments: p.Payments[:i]}
+			p.Payments[i].Until = before.covers(settings, s, one.Day)
+		}
+	}
 }
 
 // Pledged is nil if it has not.
@@ -162,6 +180,12 @@ func (p *Party) admit(s Status, d Day) {
 // Suggests is the amount for a year.
 func (p *Profile) Suggests(to *Party, s Status) Cents {
 	return p.Suggested[s] * Cents(max(1, to.People))
+}
+
+// NeverPaid tells whether a party has had a status for a month without any dues, not even of 0, where some are
+// suggested. No reminder goes to it: it may have paid before the register was kept.
+func (p *Profile) NeverPaid(by *Party, s Status, d Day) bool {
+	return p.Suggested[s] > 0 && by.PaidUntil(s) == "" && by.stays(s) && by.Is(s, d.Add(0, -1, 0))
 }
 
 func (p *Party) check() error {

@@ -1,6 +1,7 @@
 package association
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -65,9 +66,18 @@ func (t *Step) partiesOf(ctx context.Context, personID string) (all []*Party, er
 	return all, nil
 }
 
-// save writes a party for which the person before has logged in so far. Nobody is there twice as herself: she would
-// have two votes.
-func (t *Step) save(ctx context.Context, p *Party, before string) error {
+// save writes a party, if it has changed. Nobody is there twice as herself: she would have two votes.
+func (t *Step) save(ctx context.Context, p *Party) error {
+	was, err := t.Party(ctx, p.ID)
+	if errors.Is(err, ErrNotFound) {
+		was = &Party{}
+	} else if err != nil || bytes.Equal(record.Encode(was), record.Encode(p)) {
+		return err
+	}
+	if was.Version() != p.Version() {
+		t.changed = append(t.changed, p.ID)
+	}
+	before := was.Person
 	if before != "" && before != p.Person {
 		Put[struct{}](t, personKeys+before+"/"+p.ID, nil)
 	}
@@ -89,42 +99,47 @@ func (t *Step) edit(ctx context.Context, id string, f func(*Party) error) error 
 	if err != nil {
 		return err
 	}
-	before := p.Person
 	if err := f(p); err != nil {
 		return err
 	}
-	return t.save(ctx, p, before)
+	return t.save(ctx, p)
 }
 
 // AddParty makes one that is nothing yet, for somebody who has paid or given.
 func (t *Step) AddParty(ctx context.Context, c Contact) (*Party, error) {
 	p := &Party{ID: NewID(), Contact: c}
-	return p, t.save(ctx, p, "")
+	return p, t.save(ctx, p)
 }
 
-// RecordPayment notes one, once for its id. Dues admit who has never had their status: the human who
-// books them decides so. They do not bring back somebody whose time was ended.
+// RecordPayment notes one, once for its id. Dues admit who has never had their status: the human who books them decides
+// so. They neither bring back somebody whose time was ended, nor give a login a second vote: that takes an Answer.
 func (t *Step) RecordPayment(ctx context.Context, partyID string, paid Payment) error {
 	return t.edit(ctx, partyID, func(p *Party) error {
+		if s := paid.Status; s != "" && !p.hasHad(s) {
+			hers, err := t.partiesOf(ctx, p.Person)
+			switch {
+			case err != nil:
+				return err
+			case s != Member || !slices.ContainsFunc(hers, func(other *Party) bool { return other.hasHad(Member) }):
+				p.admit(s, paid.Day)
+			case p.Pledged(s) == nil:
+				p.Pledges = append(p.Pledges, Pledge{Status: s, Day: paid.Day})
+			}
+		}
 		t.pay(p, paid)
 		return checkAmount(paid.Amount)
 	})
 }
 
 func (t *Step) pay(p *Party, paid Payment) {
-	if s := paid.Status; s != "" {
-		if !p.hasHad(s) {
-			p.admit(s, paid.Day)
-		}
-		if p.stays(s) {
-			p.dropPledge(s)
-		} else if asked := p.Pledged(s); asked != nil {
-			asked.Amount = 0 // it is paid, and still waits for an officer
-		}
-		paid.Until = p.covers(t.Settings, s, paid.Day)
+	if p.stays(paid.Status) {
+		p.dropPledge(paid.Status)
+	} else if asked := p.Pledged(paid.Status); asked != nil {
+		asked.Amount = 0 // it is paid, and still waits for an officer
 	}
 	if !slices.ContainsFunc(p.Payments, func(one Payment) bool { return one.ID == paid.ID }) {
 		p.Payments = append(p.Payments, paid)
+		p.recount(t.Settings, paid.Status, paid.Day)
 	}
 }
 
@@ -138,7 +153,11 @@ func (t *Step) payNothing(p *Party, s Status) {
 // DropPayment takes one back. The party keeps its status.
 func (t *Step) DropPayment(ctx context.Context, partyID, paymentID string) error {
 	return t.edit(ctx, partyID, func(p *Party) error {
-		p.Payments = slices.DeleteFunc(p.Payments, func(one Payment) bool { return one.ID == paymentID })
+		if i := slices.IndexFunc(p.Payments, func(one Payment) bool { return one.ID == paymentID }); i >= 0 {
+			dropped := p.Payments[i]
+			p.Payments = slices.Delete(p.Payments, i, i+1)
+			p.recount(t.Settings, dropped.Status, dropped.Day)
+		}
 		return nil
 	})
 }
@@ -192,23 +211,20 @@ func (p *Party) Version() string {
 	})))
 }
 
-// keep is a step of an officer. The journal hears of it, since who is a member is who votes.
-func (s *Service) keep(ctx context.Context, by people.Actor, what string, f func(*Step) error) error {
-	err := s.Change(ctx, Affairs, func(t *Step) error {
+// keep is a step of an officer.
+func (s *Service) keep(ctx context.Context, by people.Actor, f func(*Step) error) error {
+	return s.Change(ctx, Affairs, func(t *Step) error {
 		if err := s.May(by, access.AssociationKeepRegister); err != nil {
 			return err
 		}
+		defer t.Journal(by)
 		return f(t)
 	})
-	if err != nil {
-		return err
-	}
-	return s.People.Note(ctx, by, people.Entry{Action: people.RegisterChanged, Detail: what})
 }
 
 // Save has an officer make a party, or set the login, contact, vote and periods of one that still has a version.
 func (s *Service) Save(ctx context.Context, by people.Actor, said *Party, version string) error {
-	return s.keep(ctx, by, said.ID, func(t *Step) error {
+	return s.keep(ctx, by, func(t *Step) error {
 		p, err := t.Party(ctx, said.ID)
 		switch {
 		case errors.Is(err, ErrNotFound) && isID(said.ID):
@@ -218,14 +234,13 @@ func (s *Service) Save(ctx context.Context, by people.Actor, said *Party, versio
 		case p.Version() != version && p.Version() != said.Version():
 			return Refuse(phrase.New("affairs.changed"))
 		}
-		before := p.Person
 		for _, status := range Statuses {
 			if p.Is(status, t.Today) && !said.Is(status, t.Today.Add(1, 0, 0)) {
 				p.dropPledge(status)
 			}
 		}
 		p.Person, p.Contact, p.NoVote, p.Periods = said.Person, said.Contact, said.NoVote, said.Periods
-		return cmp.Or(t.takeOverRequest(ctx, p), t.save(ctx, p, before))
+		return cmp.Or(t.takeOverRequest(ctx, p), t.save(ctx, p))
 	})
 }
 
@@ -237,16 +252,22 @@ func isID(text string) bool {
 func (t *Step) takeOverRequest(ctx context.Context, p *Party) error {
 	hers, err := t.partiesOf(ctx, p.Person)
 	if len(hers) > 0 && hers[0].ID != p.ID && hers[0].People+p.People == 0 && t.dropIfNothing(hers[0]) {
-		p.Pledges = hers[0].Pledges
+		p.FormerIDs = append(p.FormerIDs, hers[0].ID)
+		for _, asked := range hers[0].Pledges {
+			if p.dropPledge(asked.Status); !p.stays(asked.Status) || p.IsDue(asked.Status, t.Today) {
+				p.Pledges = append(p.Pledges, asked)
+			}
+		}
 	}
 	return err
 }
 
 // dropIfNothing deletes a party that has never been or paid anything.
 func (t *Step) dropIfNothing(p *Party) bool {
-	if len(p.Periods)+len(p.Payments) > 0 {
+	if !p.isNothing() {
 		return false
 	}
+	t.changed = append(t.changed, p.ID)
 	if Put[Party](t, partyKeys+p.ID, nil); p.Person != "" {
 		Put[struct{}](t, personKeys+p.Person+"/"+p.ID, nil)
 	}
@@ -255,11 +276,12 @@ func (t *Step) dropIfNothing(p *Party) bool {
 
 // Answer has an officer admit a party from today on, or turn its pledge down. What it has pledged is still to be paid.
 func (s *Service) Answer(ctx context.Context, by people.Actor, id string, status Status, admit bool) error {
-	return s.keep(ctx, by, id, func(t *Step) error {
+	return s.keep(ctx, by, func(t *Step) error {
 		return t.edit(ctx, id, func(p *Party) error {
 			if admit && p.Pledged(status) == nil && !p.stays(status) {
 				return Refuse(phrase.New("affairs.changed"))
 			}
+			t.changed = append(t.changed, id)
 			if !admit {
 				p.dropPledge(status)
 			} else if p.admit(status, t.Today); cmp.Or(p.Pledged(status), &Pledge{}).Amount == 0 {
@@ -273,7 +295,7 @@ func (s *Service) Answer(ctx context.Context, by people.Actor, id string, status
 // Forget has an officer take the name and the addresses from a party that has left. Its dates and amounts stay, so that
 // earlier figures do, and so does what the books and the minutes say.
 func (s *Service) Forget(ctx context.Context, by people.Actor, id string) error {
-	return s.keep(ctx, by, id, func(t *Step) error {
+	return s.keep(ctx, by, func(t *Step) error {
 		if p, err := t.Party(ctx, id); err != nil || t.dropIfNothing(p) {
 			return err
 		}
@@ -289,7 +311,7 @@ func (s *Service) Forget(ctx context.Context, by people.Actor, id string) error 
 
 // own is a step of a person about a party of hers.
 func (s *Service) own(ctx context.Context, by *people.Person, id string, f func(*Step, *Party) error) error {
-	return s.Change(ctx, Affairs, func(t *Step) error {
+	return s.paced(ctx, by, func(t *Step) error {
 		return t.edit(ctx, id, func(p *Party) error {
 			if p.Person != by.ID {
 				return ErrNotFound
@@ -303,7 +325,7 @@ func (s *Service) own(ctx context.Context, by *people.Person, id string, f func(
 func (s *Service) Apply(
 	ctx context.Context, by *people.Person, id string, c Contact, status Status, amount Cents,
 ) error {
-	return s.Change(ctx, Affairs, func(t *Step) error {
+	return s.paced(ctx, by, func(t *Step) error {
 		if _, err := t.Party(ctx, id); !errors.Is(err, ErrNotFound) || !isID(id) {
 			return err
 		}
@@ -311,7 +333,7 @@ func (s *Service) Apply(
 			return cmp.Or(err, Refuse(phrase.New("affairs.too-many")))
 		}
 		p := &Party{ID: id, Person: by.ID, Contact: c}
-		return cmp.Or(t.pledge(p, status, amount), t.save(ctx, p, ""))
+		return cmp.Or(t.pledge(p, status, amount), t.save(ctx, p))
 	})
 }
 

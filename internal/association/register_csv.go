@@ -73,52 +73,106 @@ func (s *Service) ImportCSV(ctx context.Context, by people.Actor, data []byte) (
 		defer clear(t.written)
 		return t.importRows(ctx, header, rows[1:])
 	})
-	for some := range slices.Chunk(rows[1:], WritesMax/5) {
+	for some := range slices.Chunk(rows[1:], (WritesMax-1)/5) {
 		if err == nil {
-			err = s.keep(ctx, by, "CSV", func(t *Step) error { return t.importRows(ctx, header, some) })
+			err = s.keep(ctx, by, func(t *Step) error { return t.importRows(ctx, header, some) })
 		}
 	}
 	return len(rows) - 1, err
 }
 
-// importRows finds a party by its reference; without one by its name and mail address, or a person by her login.
-func (t *Step) importRows(ctx context.Context, header []string, rows []Row) error {
-	all, err := t.Parties(ctx)
-	known := map[string]*Party{}
-	byName := func(c Contact) string { return phrase.Fold(c.Name + "\n" + c.Email) }
-	note := func(p *Party) {
-		if known[p.ID], known[byName(p.Contact)] = p, p; p.Person != "" && p.People == 0 {
-			known[p.Person] = p
+// importer finds whom the lines of a file are about.
+type importer struct {
+	byID, byLogin map[string]*Party
+	byName        map[string][]*Party
+	// lines are the earlier ones of the file, by party.
+	lines map[*Party][]map[string]string
+}
+
+func (m *importer) add(p *Party) {
+	if m.byID[p.ID] = p; p.Person != "" && p.People == 0 {
+		m.byLogin[p.Person] = p
+	}
+	if name := phrase.Fold(p.Name); !slices.Contains(m.byName[name], p) {
+		m.byName[name] = append(m.byName[name], p)
+	}
+}
+
+// find is for a line without a reference; nil: it is about somebody new. Where it could be either, a human must say:
+// a wrong guess gives one person two votes, or two people one. Who has a login chooses her own mail address, so that
+// address proves nothing.
+func (m *importer) find(said *Party) (*Party, error) {
+	var same, perhaps []*Party
+	for _, p := range m.byName[phrase.Fold(said.Name)] {
+		sameMail := strings.EqualFold(p.Email, said.Email)
+		switch {
+		case p.Person != "" && p.Person == said.Person && (!p.isNothing() || p.People > 0):
+			return p, nil
+		case p.Person != "" && (said.Person != "" || p.isNothing()): // anybody can apply under the name of a member
+		case sameMail && p.Person == "":
+			same = append(same, p)
+		case sameMail || p.Email == "" || said.Email == "":
+			perhaps = append(perhaps, p)
 		}
 	}
-	for _, p := range all {
-		if known[p.ID] = p; p.Person == "" || len(p.Periods) > 0 { // else anybody could wait under the name of a member
-			note(p)
+	switch her := m.byLogin[said.Person]; {
+	case her != nil && said.People == 0 && said.Name == "":
+		return her, nil
+	case her != nil && said.People == 0 && !her.isNothing():
+		return nil, Refuse(phrase.New("affairs.other-name", her.Name))
+	case len(same) == 1:
+		return same[0], nil
+	case len(same)+len(perhaps) > 0:
+		return nil, Refuse(phrase.New("affairs.namesake", said.Name))
+	}
+	return nil, nil
+}
+
+// repeats tells whether an earlier line of a party has the same period or another address: it is that of a namesake.
+func (m *importer) repeats(p *Party, cells map[string]string) bool {
+	status := func(cells map[string]string) Status { return cmp.Or(Status(english(cells["status"])), Member) }
+	return slices.ContainsFunc(m.lines[p], func(earlier map[string]string) bool {
+		differ := func(column string) bool {
+			return earlier[column] != "" && cells[column] != "" && earlier[column] != cells[column]
 		}
+		return differ("address") || status(earlier) == status(cells) && !differ("since")
+	})
+}
+
+func (t *Step) importRows(ctx context.Context, header []string, rows []Row) error {
+	all, err := t.Parties(ctx)
+	m := &importer{map[string]*Party{}, map[string]*Party{}, map[string][]*Party{}, map[*Party][]map[string]string{}}
+	for _, p := range all {
+		m.add(p)
 	}
 	for i := 0; err == nil && i < len(rows); i++ {
 		cells := map[string]string{}
 		for n, cell := range rows[i].Cells[:min(len(header), len(rows[i].Cells))] {
 			cells[header[n]] = cell
 		}
-		said := &Party{ID: NewID()}
-		if err := t.fill(said, cells, true); err != nil {
-			return rows[i].Blame(err)
-		}
-		p := known[byName(said.Contact)]
-		if p != nil && p.Person != "" && said.Person != "" && p.Person != said.Person {
-			p = nil // a namesake
-		}
-		if isID(cells["reference"]) {
-			said.ID, p = cells["reference"], known[cells["reference"]]
-		} else if said.People == 0 {
-			p = cmp.Or(known[said.Person], p)
-		}
-		p = cmp.Or(p, &Party{ID: said.ID})
-		before := p.Person
-		err = rows[i].Blame(cmp.Or(t.fill(p, cells, known[p.ID] == nil), t.takeOverRequest(ctx, p), t.save(ctx, p, before)))
-		note(p)
+		err = rows[i].Blame(t.importRow(ctx, m, cells))
 	}
+	return err
+}
+
+func (t *Step) importRow(ctx context.Context, m *importer, cells map[string]string) error {
+	said := &Party{ID: cells["reference"]}
+	p, err := m.byID[said.ID], t.fill(said, cells, true)
+	if err == nil && !isID(said.ID) {
+		said.ID = NewID()
+		p, err = m.find(said)
+	}
+	if err != nil {
+		return err
+	}
+	if m.repeats(p, cells) {
+		return Refuse(phrase.New("affairs.namesake", p.Name))
+	}
+	isNew := p == nil
+	p = cmp.Or(p, &Party{ID: said.ID})
+	err = cmp.Or(t.fill(p, cells, isNew), t.takeOverRequest(ctx, p), t.save(ctx, p))
+	m.add(p)
+	m.lines[p] = append(m.lines[p], cells)
 	return err
 }
 

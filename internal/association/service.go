@@ -15,12 +15,12 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"time"
 	"unicode"
 	"unicode/utf8"
 
-	"golang.org/x/sync/semaphore"
+	"golang.org/x/time/rate"
 
 	"grange/internal/access"
 	"grange/internal/catalog"
@@ -72,15 +72,16 @@ type Options struct {
 // Service starts nothing, and may be used concurrently.
 type Service struct {
 	Options
-	// turn lines up this node's steps, which would only undo each other's work.
-	turn    *semaphore.Weighted
-	figures atomic.Pointer[countedFigures]
+	turns record.Turns[string] // by partition
+
+	mu    sync.Mutex
+	paces map[string]*rate.Limiter // by person
 }
 
 // New makes the service.
 func New(o Options) *Service {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	return &Service{Options: o, turn: semaphore.NewWeighted(1)}
+	return &Service{Options: o, paces: map[string]*rate.Limiter{}}
 }
 
 // Office is a task that the association has given to somebody.

@@ -9,8 +9,11 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"grange/internal/catalog"
 	"grange/internal/index/item"
+	"grange/internal/people"
 	"grange/internal/phrase"
 	"grange/internal/store"
 	"grange/internal/store/record"
@@ -36,16 +39,49 @@ type Step struct {
 	s       *Service
 	items   record.Partition
 	written map[string][]byte // nil deletes
+	changed []string          // the parties of which the journal is to hear
+	outbox  string            // the key of that note
 }
 
 // Change stores all that f writes, or nothing. f is called again when another node came first, so it must have no other
 // effect. It may call View, but not Change.
 func (s *Service) Change(ctx context.Context, partition string, f func(*Step) error) error {
-	if err := s.turn.Acquire(ctx, 1); err != nil {
+	var last *Step
+	err := s.turns.Do(ctx, partition, func() error {
+		return record.Retry(ctx, func() (bool, error) {
+			return s.attempt(ctx, partition, true, func(t *Step) error {
+				last = t
+				return f(t)
+			})
+		})
+	})
+	if err == nil && last.outbox != "" {
+		s.afterStep(ctx, func(ctx context.Context) error { return s.deliver(ctx, last.outbox) })
+	}
+	return err
+}
+
+// Pace refuses a person who makes changes faster than hands do. It comes before each that takes no office: any change
+// makes the steps of others start again, so one script could keep a treasurer from ever finishing.
+func (s *Service) Pace(p *people.Person) error {
+	const atOnce, thenEvery = 40, 20 * time.Second
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.paces[p.ID] == nil {
+		s.paces[p.ID] = rate.NewLimiter(rate.Every(thenEvery), atOnce)
+	}
+	if !s.paces[p.ID].AllowN(s.Now(), 1) {
+		return Refuse(phrase.New("affairs.too-fast"))
+	}
+	return nil
+}
+
+// paced is a Change of Affairs that takes no office.
+func (s *Service) paced(ctx context.Context, by *people.Person, f func(*Step) error) error {
+	if err := s.Pace(by); err != nil {
 		return err
 	}
-	defer s.turn.Release(1)
-	return record.Retry(ctx, func() (bool, error) { return s.attempt(ctx, partition, true, f) })
+	return s.Change(ctx, Affairs, f)
 }
 
 // View has f read as of one moment. f is called again if something changed while it read. What it writes is dropped.

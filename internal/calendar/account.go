@@ -245,7 +245,7 @@ func (t *step) stamp() int64 {
 // change carries out a step, and then delivers what it has posted. f is called again when another node came first.
 func (s *Service) change(ctx context.Context, o Owner, keys [][]byte, f func(*step) error) error {
 	var t *step
-	err := s.inTurn(ctx, o.account, func() error {
+	err := s.turns.Do(ctx, o.account, func() error {
 		return record.Retry(ctx, func() (again bool, err error) {
 			t, err = s.attempt(ctx, o, keys, f)
 			return errors.Is(err, store.ErrPrecondition), err

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -16,6 +15,7 @@ import (
 	"grange/internal/people"
 	"grange/internal/phrase"
 	"grange/internal/store"
+	"grange/internal/store/record"
 )
 
 // Options are what the service is made of. Those without a default are needed.
@@ -42,9 +42,7 @@ type Service struct {
 	// importing is taken for a whole file, which is in memory several times then.
 	importing *semaphore.Weighted
 	fetching  *semaphore.Weighted
-
-	mu    sync.Mutex
-	turns map[id.Account]*turn
+	turns     record.Turns[id.Account]
 }
 
 // New makes the service.
@@ -52,34 +50,7 @@ func New(o Options) *Service {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return &Service{
 		o: o, importing: semaphore.NewWeighted(ImportMax), fetching: semaphore.NewWeighted(feedsAtATime),
-		turns: make(map[id.Account]*turn),
 	}
-}
-
-// turn lines up the changes that one node makes to an account, which would only undo each other's work.
-type turn struct {
-	*semaphore.Weighted
-	users int
-}
-
-func (s *Service) inTurn(ctx context.Context, a id.Account, f func() error) error {
-	s.mu.Lock()
-	t := cmp.Or(s.turns[a], &turn{Weighted: semaphore.NewWeighted(1)})
-	s.turns[a] = t
-	t.users++
-	s.mu.Unlock()
-	defer func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if t.users--; t.users == 0 {
-			delete(s.turns, a)
-		}
-	}()
-	if err := t.Acquire(ctx, 1); err != nil {
-		return err
-	}
-	defer t.Release(1)
-	return f()
 }
 
 // snapshot is people as of the last look at the catalog, with which every request begins, or later.

@@ -22,7 +22,9 @@ func (n *node) openAffairs() {
 func (n *node) reminderTask() worker.Spec {
 	return worker.Spec{
 		Name: "reminders", Description: "Reminds members and users of their dues", Interval: 3 * time.Hour, Tranquility: 1,
-		Step: n.forAllNodes(n.affairs.Remind),
+		Step: n.forAllNodes(func(ctx context.Context) error {
+			return errors.Join(n.affairs.Remind(ctx), n.affairs.Tidy(ctx))
+		}),
 	}
 }
 

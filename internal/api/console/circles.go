@@ -2,12 +2,9 @@ package console
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"grange/internal/association"
 	"grange/internal/calendar"
@@ -46,7 +43,7 @@ func (a *affairs) factsOf(circle *association.Circle) (circleFacts, error) {
 		return f, nil
 	}
 	in, err := c.server.o.Calendars.OfGroup(c.ctx, circle.Group.ID, circle.Calendar)
-	next, err := a.coming(1, in, err)
+	next, err := a.coming(c.ctx, 1, in, err)
 	if len(next) > 0 {
 		f.Meeting = strings.Join(next[0][:], " · ")
 	}
@@ -137,7 +134,7 @@ func addCircleNote(c *call, a *affairs) error {
 	}
 	var n association.Note
 	err := c.receiveForm(func(name string, file io.Reader) error {
-		stored, err := a.service.PutDocument(c.ctx, name, file, time.Time{})
+		stored, err := a.service.PutNoteDocument(c.ctx, c.person(), name, file)
 		if err == nil {
 			n.Document = &stored
 		}
@@ -148,8 +145,9 @@ func addCircleNote(c *call, a *affairs) error {
 	}
 	if err == nil {
 		err = a.service.AddNote(c.ctx, c.person(), c.group.ID, n)
-	} else if n.Document != nil {
-		err = errors.Join(err, a.service.DeleteDocument(context.WithoutCancel(c.ctx), *n.Document))
+	}
+	if n.Document != nil {
+		a.service.Discard(c.ctx, *n.Document)
 	}
 	return c.saved(c.r.URL.Path, err)
 }

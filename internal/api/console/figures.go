@@ -3,6 +3,7 @@ package console
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"html"
@@ -11,6 +12,7 @@ import (
 
 	"grange/internal/association"
 	"grange/internal/calendar"
+	"grange/internal/store/record"
 )
 
 // Operations is what everybody may know of how the machines have done.
@@ -30,7 +32,9 @@ func frameFor(address, title string) string {
 }
 
 // coming says the next events of a calendar.
-func (a *affairs) coming(most int, in *calendar.Collection, err error) (lines [][2]string, _ error) {
+func (a *affairs) coming(
+	ctx context.Context, most int, in *calendar.Collection, err error,
+) (lines [][2]string, _ error) {
 	if errors.Is(err, calendar.ErrNotFound) {
 		return nil, nil
 	}
@@ -38,7 +42,7 @@ func (a *affairs) coming(most int, in *calendar.Collection, err error) (lines []
 		return nil, err
 	}
 	now, words := a.service.Now().In(a.Location()), calendar.Words{Language: a.call.language.phrases()}
-	all, _, err := calendar.Agenda(a.call.ctx, calendar.Range{From: now, To: now.AddDate(1, 0, 0)}, in)
+	all, _, err := calendar.Agenda(ctx, calendar.Range{From: now, To: now.AddDate(1, 0, 0)}, in)
 	for _, o := range all {
 		if !o.Off && !o.Task && len(lines) < most {
 			when := words.When(o.Start, o.End, o.AllDay)
@@ -48,6 +52,59 @@ func (a *affairs) coming(most int, in *calendar.Collection, err error) (lines []
 	return lines, err
 }
 
+type figuresPage struct {
+	Operations
+	Figures map[association.Status]association.Figures
+	Events  [][2]string
+}
+
+func (a *affairs) countFigures(ctx context.Context) (p figuresPage, err error) {
+	o := &a.call.server.o
+	if p.Figures, err = a.service.Figures(ctx); err == nil && o.Operations != nil {
+		p.Operations, err = o.Operations(ctx)
+	}
+	if owner, name, ok := strings.Cut(a.Calendar, "/"); ok && err == nil && o.Calendars != nil {
+		in, failure := o.Calendars.Published(ctx, owner, name)
+		p.Events, err = a.coming(ctx, 5, in, failure)
+	}
+	return p, err
+}
+
+// figuresCache has the register and a year of events read once a minute for each language, however many strangers ask,
+// and whether or not they wait for the answer.
+type figuresCache struct {
+	turns   record.Turns[struct{}]
+	counted map[string]countedFigures // by language
+}
+
+type countedFigures struct {
+	page     figuresPage
+	settings string
+	at       time.Time
+}
+
+func (f *figuresCache) get(
+	ctx context.Context, language, settings string, now time.Time, count func(context.Context) (figuresPage, error),
+) (p figuresPage, err error) {
+	const lasts, patience = time.Minute, 20 * time.Second
+	err = f.turns.Do(ctx, struct{}{}, func() (err error) {
+		if known := f.counted[language]; known.settings == settings && now.Sub(known.at).Abs() < lasts {
+			p = known.page
+			return nil
+		}
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+		defer cancel()
+		if f.counted == nil {
+			f.counted = map[string]countedFigures{}
+		}
+		if p, err = count(ctx); err == nil {
+			f.counted[language] = countedFigures{p, settings, now}
+		}
+		return err
+	})
+	return p, err
+}
+
 // showFigures is the one page that other sites may frame. It has no form, and is the same whoever is logged in.
 func showFigures(c *call) error {
 	c.language = cmp.Or(c.server.languages.find(c.param("lang")), c.language)
@@ -55,20 +112,12 @@ func showFigures(c *call) error {
 	if a == nil || !a.On || !a.Public {
 		return cmp.Or(err, errNoPage)
 	}
-	var p struct {
-		Operations
-		Figures map[association.Status]association.Figures
-		Events  [][2]string
-	}
-	if p.Figures, err = a.service.Figures(c.ctx); err == nil && c.server.o.Operations != nil {
-		p.Operations, err = c.server.o.Operations(c.ctx)
-	}
-	if owner, name, ok := strings.Cut(a.Calendar, "/"); ok && err == nil {
-		in, failure := c.server.o.Calendars.Published(c.ctx, owner, name)
-		p.Events, err = a.coming(5, in, failure)
+	p, err := c.server.figures.get(c.ctx, c.language.Code, a.Calendar+" "+a.Zone, c.server.o.Now(), a.countFigures)
+	if err != nil {
+		return err
 	}
 	var text bytes.Buffer
-	if err = cmp.Or(err, c.language.pages.ExecuteTemplate(&text, "figures", &view{call: c, Data: p})); err != nil {
+	if err := c.language.pages.ExecuteTemplate(&text, "figures", &view{call: c, Data: p}); err != nil {
 		return err
 	}
 	c.w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; img-src 'self'; form-action 'none'")

@@ -37,12 +37,18 @@ func showRegister(c *call, a *affairs) error {
 		Figures        map[association.Status]association.Figures
 		Waiting, Found []*association.Party
 		Next, Imported int
+		// Voices are the names of the members for which each login votes.
+		Voices map[string][]string
 	}{Day: cmp.Or(day, a.Today), Query: c.param("q"), Imported: c.position("done")}
-	p.Figures = association.Count(all, p.Day)
+	p.Figures, p.Voices = association.Count(all, p.Day), map[string][]string{}
 	for _, one := range all {
+		if one.Person != "" && one.Is(association.Member, a.Today) && !one.NoVote {
+			p.Voices[one.Person] = append(p.Voices[one.Person], one.Name)
+		}
+		owes := func(s association.Status) bool { return one.Lapsed(s, a.Today) || a.NeverPaid(one, s, a.Today) }
 		if len(one.Pledges) > 0 {
 			p.Waiting = slices.Insert(p.Waiting, 0, one)
-		} else if one.Lapsed(association.Member, a.Today) || one.Lapsed(association.User, a.Today) {
+		} else if slices.ContainsFunc(association.Statuses, owes) {
 			p.Waiting = append(p.Waiting, one)
 		}
 		if strings.Contains(phrase.Fold(one.Name+"\n"+one.Email+"\n"+one.ID), phrase.Fold(strings.TrimSpace(p.Query))) {

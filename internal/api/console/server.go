@@ -120,6 +120,8 @@ type Server struct {
 	uploads, downloads *admission.Budget
 	skipping           sync.Mutex           // see sendArchive
 	requests, drafts   *admission.Allotment // so that one person cannot take all
+
+	figures figuresCache
 }
 
 // New puts a Server together. It starts nothing. The error says what is wrong with Options.URL.

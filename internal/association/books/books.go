@@ -125,6 +125,7 @@ func (b Books) step(ctx context.Context, action access.Action, f func(*ledger) e
 		}
 		if err == nil {
 			l.flush()
+			t.Journal(b.by)
 		}
 		return err
 	}
