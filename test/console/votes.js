@@ -74,6 +74,28 @@ async function elect(ada, bob, cleo) {
   fs.writeFileSync(`${places.dir}/ballots.txt`, file);
 }
 
+// She mistypes, goes back to the same form, and sends it with the right number.
+async function showHands(ada) {
+  await follow(ada, "Record a show of hands");
+  const form = ada.url(), id = await ada.inputValue("[name=id]");
+  const record = async (yes) => {
+    await ada.fill("#title", "Move the address");
+    await ada.fill("#yes", yes);
+    await send(ada, "Save");
+  };
+  await record("2");
+  await ada.locator("summary", { hasText: "Cancel this vote" }).click();
+  await ada.fill("#reason", "mistyped");
+  await send(ada, "Cancel this vote");
+  await sees(ada, "On record were 2 yes");
+  await ada.goto(form);
+  await ada.locator("[name=id]").evaluate((field, value) => { field.value = value; }, id);
+  await record("3");
+  await sees(ada, "sent before with other content");
+  await send(ada, "Save");
+  await sees(ada, "Adopted: 3 yes");
+}
+
 async function signMinutes(ada, bob, cleo) {
   await confirm(ada, "Close the assembly");
   await send(ada, "Sign (Chair)");
@@ -91,21 +113,29 @@ async function signMinutes(ada, bob, cleo) {
   assert.match(await fetched(cleo, "Signed minutes"), /^%PDF/);
 }
 
-async function voteByProxy(ada, cleo) {
+async function voteByProxy(ada, bob, cleo) {
   await ada.goto(`${places.url}/votes`);
   await follow(ada, "Vote on a motion");
   await ada.fill("#title", "Buy a disk");
   await send(ada, "Open the vote");
+  await send(ada, "Send to all members");
+  await cleo.goto(`${places.url}/mail`);
+  await sees(cleo, "Please vote: Buy a disk");
   await cleo.goto(`${places.url}/votes`);
   await follow(cleo, "Buy a disk");
   await cleo.selectOption("#holder", { label: "ada" });
   await send(cleo, "Give the proxy");
   await cast(ada, "Yes");
   const code = await cast(ada, "Abstain");
-  await confirm(ada, "Close the vote");
+  assert.equal(await ada.getByText("Close the vote").count(), 0);
+  await look(ada, "vote-under-way");
+  await bob.goto(ada.url());
+  assert.match(await bob.innerText("#deputies"), /cleo, represented by ada/);
+  await cast(bob, "Yes");
+  await confirm(bob, "Close the vote");
   await cleo.reload();
   await sees(cleo, "ada has voted in the name of cleo.");
-  await sees(cleo, "Adopted: 1 yes, 0 no, 1 abstaining.");
+  await sees(cleo, "Adopted: 2 yes, 0 no, 1 abstaining.");
   await cleo.fill("#code", code);
   await send(cleo, "Find my ballot");
   assert.match(await cleo.innerText("#check"), /was counted:\s+Abstain/);
@@ -131,11 +161,8 @@ run(async (fresh) => {
   await look(ada, "assembly-begun");
   await elect(ada, bob, cleo);
   await follow(ada, "General assembly");
-  await follow(ada, "Record a show of hands");
-  await ada.fill("#title", "Move the address");
-  await ada.fill("#yes", "3");
-  await send(ada, "Save");
+  await showHands(ada);
   await follow(ada, "General assembly");
   await signMinutes(ada, bob, cleo);
-  await voteByProxy(ada, cleo);
+  await voteByProxy(ada, bob, cleo);
 });

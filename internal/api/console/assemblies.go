@@ -23,18 +23,18 @@ var assemblyRoutes = []*route{
 	page(assemblyPath, ourAffairs, inVotes(showAssembly)),
 	form(assemblyPath, "", ourAffairs, inVotes(planAssembly)),
 	form(assemblyPath, "proxy", ourAffairs, inVotes(setProxy)),
-	form(assemblyPath, "invite", ourAffairs, onAssembly(vote.Service.Invite)),
-	form(assemblyPath, "call-off", ourAffairs, onAssembly(vote.Service.CallOff)),
-	form(assemblyPath, "begin", ourAffairs, onAssembly(vote.Service.Begin)),
+	form(assemblyPath, "invite", ourAffairs, onSitting(vote.Service.Invite)),
+	form(assemblyPath, "call-off", ourAffairs, onSitting(vote.Service.CallOff)),
+	form(assemblyPath, "begin", ourAffairs, onSitting(vote.Service.Begin)),
 	form(assemblyPath, "attend", ourAffairs, inVotes(noteAttendance)),
-	form(assemblyPath, "end", ourAffairs, onAssembly(vote.Service.End)),
+	form(assemblyPath, "end", ourAffairs, onSitting(vote.Service.End)),
 	form(assemblyPath, "notes", ourAffairs, inVotes(setMinutesNotes)),
 	form(assemblyPath, "sign", ourAffairs, inVotes(signMinutes)).afterLogin(),
-	form(assemblyPath, "publish", ourAffairs, onAssembly(vote.Service.PublishMinutes)),
+	form(assemblyPath, "publish", ourAffairs, onSitting(vote.Service.PublishMinutes)),
 }
 
-// onAssembly is for a form that is only a button.
-func onAssembly(do func(vote.Service, context.Context, *people.Person, string) error) func(*call) error {
+// onSitting is for a form that is only a button.
+func onSitting(do func(vote.Service, context.Context, *people.Person, string) error) func(*call) error {
 	return inVotes(func(c *call, v *voting) error {
 		return c.saved(c.r.URL.Path, do(v.votes, c.ctx, c.person(), v.ref.Sitting))
 	})

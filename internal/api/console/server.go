@@ -19,6 +19,7 @@ import (
 	"grange/internal/api/exchange"
 	"grange/internal/api/identity"
 	"grange/internal/association"
+	"grange/internal/association/vote"
 	"grange/internal/calendar"
 	"grange/internal/files"
 	"grange/internal/people"
@@ -121,6 +122,7 @@ type Server struct {
 	skipping           sync.Mutex           // see sendArchive
 	requests, drafts   *admission.Allotment // so that one person cannot take all
 
+	votes   vote.Service
 	figures figuresCache
 }
 
@@ -149,7 +151,7 @@ func New(o Options) (*Server, error) {
 		drafts:    admission.NewAllotment(o.RequestsMax, draftsAtATime),
 		contents:  &url.URL{Scheme: u.Scheme, Host: strings.TrimSuffix(o.ContentHost+":"+u.Port(), ":")},
 		origin:    people.Origin{Domain: u.Hostname(), URL: o.URL, Name: o.Association},
-		assets:    readAssets(), foreign: http.NewCrossOriginProtection(),
+		assets:    readAssets(), foreign: http.NewCrossOriginProtection(), votes: vote.New(o.Affairs),
 	}
 	if err := s.foreign.AddTrustedOrigin(o.URL); err != nil { // for older browsers that reach it by way of a proxy
 		return nil, fmt.Errorf("console: the address of the pages: %w", err)

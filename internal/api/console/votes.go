@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"grange/internal/association"
 	"grange/internal/association/vote"
@@ -25,6 +26,7 @@ var voteRoutes = []*route{
 	form(votePath, "cast", ourAffairs, inVotes(castBallot)),
 	form(votePath, "find", ourAffairs, inVotes(showVote)),
 	form(votePath, "proxy", ourAffairs, inVotes(setProxy)),
+	form(votePath, "invite", ourAffairs, onSitting(vote.Service.Invite)),
 	form(votePath, "close", ourAffairs, inVotes(advanceVote)),
 	form(votePath, "peel", ourAffairs, inVotes(advanceVote)),
 	form(votePath, "publish", ourAffairs, inVotes(advanceVote)),
@@ -43,7 +45,11 @@ type voting struct {
 func inVotes(handle func(*call, *voting) error) func(*call) error {
 	return inAffairs(func(c *call, a *affairs) error {
 		ref := vote.Ref{Sitting: c.r.PathValue("sitting"), Vote: c.r.PathValue("vote")}
-		return handle(c, &voting{affairs: a, votes: vote.Service{Affairs: a.service}, ref: ref})
+		err := handle(c, &voting{affairs: a, votes: c.server.votes, ref: ref})
+		if errors.Is(err, vote.ErrFormUsed) {
+			c.r.PostForm.Del("id") // the form comes back as a new one
+		}
+		return err
 	})
 }
 
@@ -156,10 +162,16 @@ type votePage struct {
 	Vote *vote.Vote
 	// Cast are her papers that are in the box, and Blank those that she can fill in.
 	Cast, Blank []vote.Paper
+	Deputies    []*vote.Deputy
 	// Found is the ballot with the code that she has typed.
 	Found tally.Marks
 	// RecoveryKey says that the association has one, which opens the keys of tellers, too.
 	RecoveryKey bool
+}
+
+// ClosesFrom is rounded up to what a page shows.
+func (p *votePage) ClosesFrom() string {
+	return p.When(p.Sitting.ClosesFrom(p.Vote).Add(time.Minute - 1))
 }
 
 // gradeBar is the part of one grade in a bar that is as long as there are ballots. Shade goes from 0, the best, to 6.
@@ -188,6 +200,9 @@ func showVote(c *call, v *voting) (err error) {
 	papers, err := v.votes.Papers(c.ctx, c.person(), v.ref)
 	if err != nil || p.Vote == nil {
 		return cmp.Or(err, errNoPage)
+	}
+	if p.Deputies, err = v.votes.Deputies(c.ctx, c.person(), v.ref); err != nil {
+		return err
 	}
 	for _, paper := range papers {
 		if paper.Cast {

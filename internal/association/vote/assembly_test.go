@@ -38,7 +38,7 @@ func TestAssemblyElectsItsBoardMovesItsAddressAndSignsItsMinutes(t *testing.T) {
 	w.Must(w.SetProxy(w.ctx, w.m[7].Person, id, w.m[7].voter, w.m[6].voter))
 	w.Must(w.SetProxy(w.ctx, w.secretary, id, w.m[8].voter, w.m[9].voter)) // who does not come either
 	w.refused(denied, w.SetProxy(w.ctx, w.chair, id, w.m[7].voter, w.m[0].voter))
-	w.refused("assembly.not-now", w.Begin(w.ctx, w.chair, id))
+	w.refused("assembly.other-day", w.Begin(w.ctx, w.chair, id))
 	w.Pass(fortnight)
 	w.refused(denied, w.Begin(w.ctx, w.m[2].Person, id))
 	w.Must(w.Begin(w.ctx, w.chair, id))
@@ -89,8 +89,11 @@ func TestAssemblyElectsItsBoardMovesItsAddressAndSignsItsMinutes(t *testing.T) {
 
 	text := strings.Join(strings.Fields(pdftest.Text(t, w.locked(w.minutes(id, w.m[12]).File))), " ")
 	for _, want := range []string{
-		"represented: 8 of 20. The quorum is 8.", "The mayor (without a vote)", "Proxies m07, represented by m06 Vote 1",
-		"1. Bob – Excellent 2. Cléo – Excellent 3. Ada – Excellent", "Votes cast: 8 of 20. Adopted: 8 yes, 0 no",
+		"represented: 8 of 20. The quorum is 8.", "The mayor (without a vote)",
+		"Proxies m07, represented by m06 (vote 1–3) Vote 1",
+		"1. Bob – Excellent 2. Cléo – Excellent 3. Ada – Excellent",
+		"cast: 8 of 20. People who cast them: 7. Present or represented, and able to vote: 8. The quorum is 8. Adopted",
+		"8 yes, 0 no",
 		"Rejected: 3 yes, 4 no, 1 abstaining", "There was cake.", "m00 as chair", "m01 as secretary",
 	} {
 		if !strings.Contains(text, want) {
@@ -119,20 +122,22 @@ func TestEachMemberGetsEachNoticeOnce(t *testing.T) {
 		return nil
 	}))
 	invite(1)
-	w.Must(w.Replan(w.ctx, w.chair, id, Terms{Quorum: "2"}, notice))
+	w.Must(w.Replan(w.ctx, w.chair, id, Terms{}, notice))
 	invite(1)
 	notice.Place = "The school, upstairs"
 	w.Must(w.Replan(w.ctx, w.chair, id, Terms{}, notice))
 	invite(2)
-	w.Must(w.CallOff(w.ctx, w.chair, id))
+	w.Must(w.Replan(w.ctx, w.chair, id, Terms{ProxiesMax: 4000}, notice))
 	invite(3)
+	w.Must(w.CallOff(w.ctx, w.chair, id))
+	invite(4)
 
 	settings, err := w.World.Affairs.Settings()
 	w.Must(err)
 	raw, _ := io.ReadAll(w.invitation(phrase.English(), settings, w.sitting(id)).Attachments[0].Content)
 	_, err = ical.ParseObject(raw)
 	w.Must(err)
-	for _, want := range []string{"SEQUENCE:2", "STATUS:CANCELLED", notice.Starts.UTC().Format(ical.UTCLayout)} {
+	for _, want := range []string{"SEQUENCE:3", "STATUS:CANCELLED", notice.Starts.UTC().Format(ical.UTCLayout)} {
 		w.equal(bytes.Contains(raw, []byte(want)), true)
 	}
 }

@@ -2,23 +2,53 @@ package vote
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"grange/internal/association"
 	"grange/internal/association/vote/tally"
 	"grange/internal/people"
+	"grange/internal/phrase"
 )
 
 var errDamaged = errors.New("vote: the stored ballots are damaged")
 
-// MayClose tells whether the reader can close a vote. A last day that was announced holds, unless all have voted. After
-// it anybody can, so that a result does not wait for who presides.
-func (m *Sitting) MayClose(v *Vote, today association.Day) bool {
-	return v.State == Open && (!v.TakesBallots(today) || m.Presides && (v.Until == "" || v.Cast == len(m.Electors())))
+func (v *Vote) allHaveVoted() bool { return v.Cast >= v.Able.size() }
+
+// ClosesFrom is when a vote without a last day can be closed although ballots are missing. Else who presides could stop
+// as soon as her friends have voted; or after one ballot more than theirs, which she would then know.
+func (m *Sitting) ClosesFrom(v *Vote) time.Time {
+	withMost, without := 24*time.Hour, 72*time.Hour
+	if m.Assembly != nil {
+		withMost, without = 2*time.Minute, 10*time.Minute
+	}
+	if 2*v.Cast > v.Able.size() {
+		return v.Opened.Add(withMost)
+	}
+	return v.Opened.Add(without)
+}
+
+// isDecided tells whether no ballot can come any more, unless somebody joins the assembly.
+func (m *Sitting) isDecided(v *Vote) bool { return !v.TakesBallots(m.today) || v.allHaveVoted() }
+
+// MayClose tells whether the reader can close a vote. One by itself that is decided does not wait for who presides.
+func (m *Sitting) MayClose(v *Vote) bool {
+	if m.isDecided(v) {
+		return v.State == Open && (m.Presides || m.Assembly == nil)
+	}
+	return m.Presides && v.Until == "" && !m.now.Before(m.ClosesFrom(v))
+}
+
+// MayCancel tells whether the reader can end a vote without a result. Once it is decided it is closed instead: she may
+// know the result. A vote that waits for a teller, and a show of hands, which can be mistyped, are the exceptions.
+func (m *Sitting) MayCancel(v *Vote) bool {
+	return m.Presides && (!m.isDecided(v) || v.State == Sealed ||
+		v.Hands != nil && v.State == Counted && m.Assembly.Stage == Begun)
 }
 
 // Close ends a vote. An open one is counted and published; a secret one goes to its tellers.
@@ -27,7 +57,7 @@ func (s Service) Close(ctx context.Context, by *people.Person, r Ref) error {
 		if v.State != Open {
 			return nil
 		}
-		if !t.MayClose(v, t.Today) {
+		if !t.MayClose(v) {
 			return association.ErrDenied
 		}
 		var contents [][]byte
@@ -36,6 +66,7 @@ func (s Service) Close(ctx context.Context, by *people.Person, r Ref) error {
 			contents, casters[e.By] = append(contents, e.Content), true
 			return nil
 		})
+		v.Closed, v.Casters = t.Now, len(casters)
 		switch {
 		case err != nil:
 		case v.Cast == 0 || t.Assembly == nil && v.Cast < t.Needed(): // an assembly had its quorum when it was asked
@@ -51,19 +82,19 @@ func (s Service) Close(ctx context.Context, by *people.Person, r Ref) error {
 	if err != nil {
 		return err
 	}
-	return s.Publish(ctx, by, r)
+	return s.handOn(ctx, by, r)
 }
 
-// Cancel ends a vote without a result, as long as nobody has seen one. It stays in the list, with the reason.
+// Cancel ends a vote without a result. It stays in the list, with the reason.
 func (s Service) Cancel(ctx context.Context, by *people.Person, r Ref, reason string) error {
 	return s.change(ctx, by, r.Sitting, onVote(r, func(t step, v *Vote) error {
 		if !t.Presides {
 			return association.ErrDenied
 		}
-		if v.IsOver() {
-			return refuse("vote.closed")
+		if !t.MayCancel(v) {
+			return refuse("vote.decided")
 		}
-		v.State, v.Reason = Cancelled, reason+" ("+by.Label()+")"
+		v.State, v.Result, v.Reason = Cancelled, nil, withBrackets(reason, nameOf(by))
 		t.saveVote(v)
 		return association.CheckName(reason)
 	}))
@@ -138,10 +169,18 @@ func (s Service) Publish(ctx context.Context, by *people.Person, r Ref) error {
 			return nil
 		}
 		ballots, err := t.ballots(ctx, v)
-		l := s.Affairs.LanguageOf(t.Settings.Language)
-		file = (&tally.File{Rules: v.Rules, Ballots: ballots}).Bytes(fmt.Sprintf("%s, %s", t.Settings.Name, t.Day),
-			v.Title, association.Say(l, v.Manner()), association.Say(l, t.Turnout(v)), "grange association vote tally FILE")
-		return err
+		deputies, failure := t.deputies(ctx, v)
+		said := []phrase.Phrase{v.Manner(), t.Turnout(v), v.Times(t.Settings)}
+		for _, d := range deputies {
+			said = append(said, d.Words())
+		}
+		comments := []string{fmt.Sprintf("%s, %s", t.Settings.Name, t.Day), v.Title}
+		for _, p := range said {
+			comments = append(comments, association.Say(s.Affairs.LanguageOf(t.Settings.Language), p))
+		}
+		comments = append(comments, "grange association vote tally FILE")
+		file = (&tally.File{Rules: v.Rules, Ballots: ballots}).Bytes(comments...)
+		return cmp.Or(err, failure)
 	}))
 	if err != nil || file == nil {
 		return err

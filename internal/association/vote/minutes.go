@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -79,12 +80,13 @@ func (s Service) End(ctx context.Context, by *people.Person, id string) error {
 			}
 		}
 		t.Assembly.Stage, t.Assembly.Ended = Ended, t.Now
-		association.Put(t.Step, minutesKey, t.draft(s.Affairs.LanguageOf(t.Settings.Language)))
-		return nil
+		m, err := t.draft(ctx, s.Affairs.LanguageOf(t.Settings.Language))
+		association.Put(t.Step, minutesKey, m)
+		return err
 	})
 }
 
-func (t step) draft(l phrase.Language) *Minutes {
+func (t step) draft(ctx context.Context, l phrase.Language) (*Minutes, error) {
 	say := func(p phrase.Phrase) string { return association.Say(l, p) }
 	a := t.Assembly
 	m := &Minutes{Title: say(phrase.New("minutes.title", a.Title))}
@@ -93,35 +95,24 @@ func (t step) draft(l phrase.Language) *Minutes {
 		lines = slices.DeleteFunc(lines, func(line string) bool { return line == "" })
 		m.Facts = append(m.Facts, Section{heading, strings.Join(lines, "\n")})
 	}
-	var invited string
+	invited := say(phrase.New("minutes.not-invited"))
 	if n := len(t.Invited()); n > 0 {
 		last := slices.Max(slices.Collect(maps.Values(a.Mailed)))
 		invited = say(phrase.New("minutes.invited", n, len(t.Roll), last.Time()))
 	}
 	add(t.Settings.Name, t.Settings.Address, t.Settings.Registration,
 		say(phrase.New("minutes.called", When(a.Starts, t.Settings), a.Place)), invited,
-		say(phrase.New("minutes.held", When(a.Began, t.Settings), When(a.Ended, t.Settings))), say(t.Attendance()))
+		say(phrase.New("minutes.held", When(a.Began, t.Settings), When(a.Ended, t.Settings))), say(t.Words()),
+		say(phrase.New("minutes.at-end", t.Attendance())))
 	add(say(phrase.New("minutes.agenda")), a.Agenda)
-	var present, proxies []string
-	for _, v := range t.Roll {
-		stayed, came := a.Present[v.ID]
-		name := v.Name
-		if v.NoVote {
-			name = withBrackets(name, say(phrase.New("minutes.no-vote")))
-		}
-		if stayed {
-			present = append(present, name)
-		} else if came {
-			present = append(present, withBrackets(name, say(phrase.New("minutes.left"))))
-		}
-		if _, holderCame := a.Present[t.Proxies[v.ID].Holder]; holderCame && !stayed {
-			proxies = append(proxies, say(phrase.New("minutes.proxy", v.Name, t.Holder(v).Name)))
-		}
-	}
-	add(say(phrase.New("minutes.present")), strings.Join(present, ", "))
+	add(say(phrase.New("minutes.present")), strings.Join(t.attendees(l), ", "))
+	proxies, err := t.proxyLines(ctx, l)
 	add(say(phrase.New("minutes.proxies")), proxies...)
 	for _, v := range t.Votes {
-		lines := []string{v.Text, say(v.Manner()), say(v.Rule()), say(t.Turnout(v)), say(v.Outcome())}
+		lines := []string{
+			v.Text, say(v.Manner()), say(v.Rule()), say(v.Times(t.Settings)), say(t.Turnout(v)),
+			say(v.Outcome()),
+		}
 		if v.State == Counted {
 			for _, p := range v.Result.Ranking {
 				lines = append(lines, fmt.Sprintf("%d. %s – %s", p.Rank, p.Candidate, p.Median))
@@ -130,7 +121,74 @@ func (t step) draft(l phrase.Language) *Minutes {
 		}
 		add(say(phrase.New("minutes.vote", v.Number, v.Title)), lines...)
 	}
-	return m
+	return m, err
+}
+
+func (t step) attendees(l phrase.Language) (all []string) {
+	for _, voter := range t.Roll {
+		stayed, came := t.Assembly.Present[voter.ID]
+		var remarks []string
+		var missed []int
+		for _, v := range t.Votes {
+			if v.Able != nil && !v.Able.has(voter) {
+				missed = append(missed, v.Number)
+			}
+		}
+		if !stayed {
+			remarks = append(remarks, association.Say(l, phrase.New("minutes.left")))
+		}
+		if voter.NoVote {
+			remarks = append(remarks, association.Say(l, phrase.New("minutes.no-vote")))
+		} else if missed != nil {
+			remarks = append(remarks, association.Say(l, phrase.New("minutes.missed", ranges(missed))))
+		}
+		if came {
+			all = append(all, withBrackets(voter.Name, strings.Join(remarks, "; ")))
+		}
+	}
+	return all
+}
+
+// proxyLines has each that was used, whatever became of it, and each whose holder came instead of its giver.
+func (t step) proxyLines(ctx context.Context, l phrase.Language) (lines []string, _ error) {
+	used := map[Deputy][]int{}
+	for _, v := range t.Roll {
+		if _, holderCame := t.Assembly.Present[t.Proxies[v.ID].Holder]; holderCame && !t.IsPresent(v) {
+			used[*t.deputyOf(v)] = nil
+		}
+	}
+	for _, v := range t.Votes {
+		deputies, err := t.deputies(ctx, v)
+		if err != nil {
+			return nil, err
+		}
+		for _, d := range deputies {
+			used[*d] = append(used[*d], v.Number)
+		}
+	}
+	for d, votes := range used {
+		p := d.Words()
+		if votes != nil {
+			p = phrase.New("minutes.used", p, ranges(votes))
+		}
+		lines = append(lines, association.Say(l, p))
+	}
+	slices.Sort(lines)
+	return lines, nil
+}
+
+// ranges writes rising numbers as "1–3, 5".
+func ranges(numbers []int) string {
+	var parts []string
+	first := 0
+	for i, n := range numbers {
+		if i > 0 && n == numbers[i-1]+1 {
+			parts[len(parts)-1] = fmt.Sprintf("%d–%d", first, n)
+		} else {
+			parts, first = append(parts, strconv.Itoa(n)), n
+		}
+	}
+	return strings.Join(parts, ", ")
 }
 
 // Minutes are nil while there are none. Until they are signed, only those who preside read them.
@@ -173,7 +231,7 @@ func (s Service) Sign(ctx context.Context, by *people.Person, id, digest string,
 		if !slices.Contains(m.OfficesOf(by, t.Settings), as) {
 			return refuse("minutes.signers")
 		}
-		if m.Signatures = append(m.Signatures, Signature{as, by.ID, by.Label(), t.Now}); len(m.Signatures) == len(signers) {
+		if m.Signatures = append(m.Signatures, Signature{as, by.ID, nameOf(by), t.Now}); len(m.Signatures) == len(signers) {
 			t.Assembly.Stage = Signed
 		}
 		return nil

@@ -47,7 +47,7 @@ func (s Service) tellers(named []Teller) (all []Teller, _ error) {
 		if p.Key == nil || p.State != people.Active {
 			return nil, association.Refuse(phrase.New("vote.teller-keyless", p.Label()))
 		}
-		all = append(all, Teller{p.ID, p.Label(), people.KeyPair{KEM: p.Key.KEM, Public: p.Key.Public}})
+		all = append(all, Teller{p.ID, nameOf(p), people.KeyPair{KEM: p.Key.KEM, Public: p.Key.Public}})
 	}
 	return all, nil
 }
@@ -129,5 +129,5 @@ func (s Service) Peel(ctx context.Context, by *people.Person, keys [][]byte, r R
 	if err != nil {
 		return err
 	}
-	return s.Publish(ctx, by, r)
+	return s.handOn(ctx, by, r)
 }

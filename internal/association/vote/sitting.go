@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"grange/internal/access"
 	"grange/internal/association"
@@ -30,6 +31,7 @@ const (
 	minutesKey = "minutes"
 	voteKeys   = "vote/"   // id
 	ballotKeys = "ballot/" // vote, voter
+	deputyKeys = "deputy/" // vote, voter
 	mixKeys    = "mix/"    // vote, how many layers are off
 
 	rollMax     = 4000 // so that a roll, and all ballots of a vote, fit into one item each
@@ -37,17 +39,36 @@ const (
 	keepYears   = 10   // under Object Lock
 )
 
-// Service has no state of its own.
-type Service struct{ Affairs *association.Service }
+// Service may be copied, and used concurrently.
+type Service struct {
+	Affairs *association.Service
+	queue   *queue
+}
+
+// New makes the one of a node.
+func New(affairs *association.Service) Service { return Service{affairs, &queue{}} }
 
 // Voter is a party of the register, or in a circle a person.
 type Voter struct {
-	ID   string `json:"id"`
+	ID string `json:"id"`
+	// Name is followed by the login that votes for it, in square brackets, unless they are the same.
 	Name string `json:"name"`
 	// Person is the id of who logs in for it; "": nobody does.
 	Person string `json:"person,omitempty"`
 	NoVote bool   `json:"no_vote,omitempty"`
+
+	place int // on the roll
 }
+
+// withLogin adds what nobody can choose for the occasion to a name that somebody could.
+func withLogin(name string, p *people.Person) string {
+	if strings.EqualFold(name, p.Name) {
+		return name
+	}
+	return name + " [" + p.Name + "]"
+}
+
+func nameOf(p *people.Person) string { return withLogin(p.Label(), p) }
 
 // Terms are what the statutes say.
 type Terms struct {
@@ -84,8 +105,12 @@ type Sitting struct {
 	Day association.Day `json:"day"`
 	Terms
 	// Proxies are by the voter who gave them. Nobody both gives and holds one.
-	Proxies  map[string]Proxy `json:"proxies,omitempty"`
-	Assembly *Assembly        `json:"assembly,omitempty"`
+	Proxies map[string]Proxy `json:"proxies,omitempty"`
+	// Withdrawn has the voters who took a proxy back. Only they can give theirs again.
+	Withdrawn map[string]bool `json:"withdrawn,omitempty"`
+	// Announced is as Assembly.Mailed, for a vote by itself.
+	Announced map[string]association.Day `json:"announced,omitempty"`
+	Assembly  *Assembly                  `json:"assembly,omitempty"`
 
 	// Roll follows the register until an assembly begins, and never changes after that.
 	Roll  []*Voter `json:"-"`
@@ -95,6 +120,9 @@ type Sitting struct {
 	Presides bool           `json:"-"`
 
 	voters map[string]*Voter
+	// now and today are when it was read.
+	now   time.Time
+	today association.Day
 }
 
 // Voter is nil for who is not on the roll.
@@ -151,17 +179,13 @@ func (s Service) readsAll(ctx context.Context, t *association.Step, p *people.Pe
 
 func (s Service) currentRoll(ctx context.Context, m *Sitting) (roll []*Voter, err error) {
 	if m.Circle == "" {
-		var parties []*association.Party
-		parties, err = s.Affairs.Roll(ctx, m.Day)
-		for _, p := range parties {
-			roll = append(roll, &Voter{p.ID, p.Name, p.Person, p.NoVote})
-		}
+		roll, err = s.membersOn(ctx, m.Day)
 	} else {
 		var members []*people.Person
 		members, err = s.Affairs.People.Members(ctx, m.Circle)
 		for _, p := range members {
 			if p.State == people.Active {
-				roll = append(roll, &Voter{ID: p.ID, Name: p.Label(), Person: p.ID})
+				roll = append(roll, &Voter{ID: p.ID, Name: nameOf(p), Person: p.ID})
 			}
 		}
 	}
@@ -171,13 +195,46 @@ func (s Service) currentRoll(ctx context.Context, m *Sitting) (roll []*Voter, er
 	return roll, err
 }
 
+// membersOn takes a member whose login was erased for one who has none.
+func (s Service) membersOn(ctx context.Context, d association.Day) (roll []*Voter, _ error) {
+	parties, err := s.Affairs.Roll(ctx, d)
+	for _, p := range parties {
+		v := &Voter{ID: p.ID, Name: p.Name, NoVote: p.NoVote}
+		if login, err := s.people().Person(p.Person); err == nil {
+			v.Name, v.Person = withLogin(p.Name, login), p.Person
+		} else if !errors.Is(err, people.ErrNotFound) {
+			return nil, err
+		}
+		roll = append(roll, v)
+	}
+	return roll, err
+}
+
+func (m *Sitting) setRoll(roll []*Voter) {
+	m.Roll, m.voters = roll, make(map[string]*Voter, len(roll))
+	for i, v := range roll {
+		m.voters[v.ID], v.place = v, i
+	}
+}
+
+func (m *Sitting) openVotes() []*Vote {
+	return slices.DeleteFunc(slices.Clone(m.Votes), func(v *Vote) bool { return v.State != Open })
+}
+
 // step is a sitting inside an association.Step.
 type step struct {
 	*association.Step
 	*Sitting
 }
 
-func (t step) save()            { association.Put(t.Step, sittingKey, t.Sitting) }
+// save also keeps who has had a voice in the open votes until now.
+func (t step) save() {
+	association.Put(t.Step, sittingKey, t.Sitting)
+	for _, v := range t.openVotes() {
+		t.saveVote(v)
+	}
+}
+
 func (t step) saveVote(v *Vote) { association.Put(t.Step, voteKeys+v.ID, v) }
 
 // readHead reads a sitting without its roll, and checks no right.
@@ -186,16 +243,17 @@ func readHead(ctx context.Context, t *association.Step) (*Sitting, error) {
 	if err != nil {
 		return nil, err
 	}
+	m.now, m.today = t.Now, t.Today
 	err = association.Each(ctx, t, voteKeys, func(_ string, v *Vote) error {
-		m.Votes = append(m.Votes, v)
+		m.Votes, v.Opened = append(m.Votes, v), cmp.Or(v.Opened, m.Day.Time())
 		return nil
 	})
 	slices.SortFunc(m.Votes, func(a, b *Vote) int { return a.Number - b.Number })
 	return m, err
 }
 
-// read is the one place that says who may see a sitting.
-func (s Service) read(ctx context.Context, t *association.Step, by *people.Person) (*Sitting, error) {
+// readWhole checks no right, either.
+func (s Service) readWhole(ctx context.Context, t *association.Step) (*Sitting, error) {
 	m, err := readHead(ctx, t)
 	if err != nil {
 		return nil, err
@@ -209,12 +267,22 @@ func (s Service) read(ctx context.Context, t *association.Step, by *people.Perso
 	if err != nil {
 		return nil, err
 	}
-	m.Reader, m.voters = by, map[string]*Voter{}
-	takesPart := m.hasTeller(by)
-	for _, v := range m.Roll {
-		m.voters[v.ID], takesPart = v, takesPart || v.Person == by.ID
-	}
+	m.setRoll(m.Roll)
 	m.dropVoidProxies()
+	for _, v := range m.openVotes() {
+		m.admit(v)
+	}
+	return m, nil
+}
+
+// read is the one place that says who may see a sitting.
+func (s Service) read(ctx context.Context, t *association.Step, by *people.Person) (*Sitting, error) {
+	m, err := s.readWhole(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	m.Reader = by
+	takesPart := m.hasTeller(by) || slices.ContainsFunc(m.Roll, func(v *Voter) bool { return v.Person == by.ID })
 	if m.Presides, err = s.Presides(by, m.Circle); err != nil || m.Presides || takesPart {
 		return m, err
 	}
@@ -283,14 +351,22 @@ func (l Series) ids(ctx context.Context, t *association.Step) ([]string, error) 
 	return *cmp.Or(ids, new([]string)), err
 }
 
+// ErrFormUsed reports that something else was made under that id.
+var ErrFormUsed = refuse("vote.form-used")
+
 // create stores a sitting, once for its id. It is listed first: a crash leaves an id that List skips, and never a vote
 // that members cannot find.
-func (s Service) create(ctx context.Context, by *people.Person, m *Sitting, fill func(step) error) error {
+func (s Service) create(
+	ctx context.Context, by *people.Person, m *Sitting, same func(*Sitting) bool, fill func(step) error,
+) error {
 	if presides, err := s.Presides(by, m.Circle); !presides || !isID(m.ID) {
 		return cmp.Or(err, association.ErrDenied)
 	}
 	write := func(t *association.Step) error {
-		if _, err := association.Get[Sitting](ctx, t, sittingKey); !errors.Is(err, association.ErrNotFound) {
+		switch was, err := readHead(ctx, t); {
+		case err == nil && (was.series() != m.series() || was.Terms != m.Terms || !same(was)):
+			return ErrFormUsed
+		case !errors.Is(err, association.ErrNotFound):
 			return err
 		}
 		err := cmp.Or(m.check(), fill(step{t, m}))

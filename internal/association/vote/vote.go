@@ -1,16 +1,18 @@
 package vote
 
 import (
+	"bytes"
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"slices"
+	"time"
 
 	"grange/internal/association"
 	"grange/internal/association/vote/tally"
 	"grange/internal/people"
 	"grange/internal/phrase"
+	"grange/internal/store/record"
 )
 
 const (
@@ -23,7 +25,7 @@ const (
 // State is how far a vote is. It never goes back.
 type State string
 
-// All but the first two are final.
+// All but the first two are final, except that a show of hands can be cancelled while its assembly lasts.
 const (
 	Open      State = "open"
 	Sealed    State = "sealed" // it is closed, and waits for a teller
@@ -40,7 +42,7 @@ type Question struct {
 	Title string `json:"title"`
 	Text  string `json:"text,omitempty"`
 	tally.Rules
-	// Until is the last day for ballots; "": who presides says when it ends.
+	// Until is the last day for ballots; "": see Sitting.ClosesFrom.
 	Until association.Day `json:"until,omitempty"`
 	// Tellers make it secret. Who asks sets only their Person.
 	Tellers []Teller `json:"tellers,omitempty"`
@@ -51,11 +53,16 @@ type Question struct {
 // Vote is a question with what became of it.
 type Vote struct {
 	Question
-	Number int   `json:"number"` // in its sitting
-	State  State `json:"state"`
+	Number int       `json:"number"` // in its sitting
+	State  State     `json:"state"`
+	Opened time.Time `json:"opened,omitzero"`
+	Closed time.Time `json:"closed,omitzero"`
+	Electorate
 	// Cast counts the ballots, and ByProxy those of each holder for others.
 	Cast    int            `json:"cast"`
 	ByProxy map[string]int `json:"by_proxy,omitempty"`
+	// Casters is how many different people have cast them, once it is closed.
+	Casters int `json:"casters,omitempty"`
 	// Peeled is how many tellers have taken their layer off.
 	Peeled int `json:"peeled,omitempty"`
 	// Reason is why it was cancelled, and by whom.
@@ -66,6 +73,13 @@ type Vote struct {
 
 // IsSecret tells whether ballots are sealed.
 func (q *Question) IsSecret() bool { return len(q.Tellers) > 0 }
+
+func (q *Question) same(other Question) bool {
+	one := *q
+	sameTellers := slices.EqualFunc(one.Tellers, other.Tellers, func(a, b Teller) bool { return a.Person == b.Person })
+	one.Tellers, other.Tellers = nil, nil
+	return sameTellers && bytes.Equal(record.Encode(&one), record.Encode(&other))
+}
 
 // IsOver tells whether its state is final.
 func (v *Vote) IsOver() bool { return v.State != Open && v.State != Sealed }
@@ -89,11 +103,14 @@ func onVote(r Ref, f func(step, *Vote) error) func(step) error {
 
 // Start opens a vote by itself, for those who are members today, or for the people of a circle.
 func (s Service) Start(ctx context.Context, by *people.Person, circle string, terms Terms, q Question) error {
-	return s.create(ctx, by, &Sitting{ID: q.ID, Circle: circle, Terms: terms}, func(t step) (err error) {
+	same := func(was *Sitting) bool { return was.Votes[0].same(q) }
+	return s.create(ctx, by, &Sitting{ID: q.ID, Circle: circle, Terms: terms}, same, func(t step) error {
 		t.Day = t.Today
-		if t.Roll, err = s.currentRoll(ctx, t.Sitting); err != nil {
+		roll, err := s.currentRoll(ctx, t.Sitting)
+		if err != nil {
 			return err
 		}
+		t.setRoll(roll)
 		association.Put(t.Step, rollKey, &t.Roll)
 		return s.addVote(t, q)
 	})
@@ -103,10 +120,13 @@ func (s Service) Start(ctx context.Context, by *people.Person, circle string, te
 func (s Service) Ask(ctx context.Context, by *people.Person, id string, q Question) error {
 	q.Until = ""
 	err := s.preside(ctx, by, id, Begun, func(t step) error {
-		if t.Vote(q.ID) != nil {
-			return nil
+		switch was := t.Vote(q.ID); {
+		case was == nil:
+			return s.addVote(t, q)
+		case !was.same(q):
+			return ErrFormUsed
 		}
-		return s.addVote(t, q)
+		return nil
 	})
 	if err != nil {
 		return err
@@ -115,6 +135,9 @@ func (s Service) Ask(ctx context.Context, by *people.Person, id string, q Questi
 }
 
 func (s Service) addVote(t step, q Question) error {
+	v := &Vote{Question: q, Number: len(t.Votes) + 1, State: Open, Opened: t.Now}
+	t.admit(v)
+	voices := v.Able.size()
 	err := cmp.Or(association.CheckName(q.Title), association.CheckTexts(4000, q.Text),
 		association.CheckTexts(100, slices.Concat(q.Grades, q.Candidates)...))
 	switch {
@@ -125,21 +148,21 @@ func (s Service) addVote(t step, q Question) error {
 	case q.Check() != nil || len(q.Candidates) > candidatesMax || len(q.Grades) > gradesMax ||
 		q.Seats > len(q.Candidates):
 		return association.Refuse(phrase.New("vote.bad-rules", candidatesMax, gradesMax))
-	case q.Until != "" && q.Until < t.Today:
-		return refuse("vote.past")
-	case t.Voices() < max(1, t.Needed()):
-		return association.Refuse(phrase.New("vote.few-voices", t.Voices(), max(1, t.Needed())))
-	case q.IsSecret() && t.Voices() < castersMin:
+	case q.Until != "" && q.Until <= t.Today:
+		return refuse("vote.too-short")
+	case voices < max(1, t.Needed()):
+		return association.Refuse(phrase.New("vote.few-voices", voices, max(1, t.Needed())))
+	case q.IsSecret() && t.loginsIn(v) < castersMin:
 		return refuse("vote.few-for-secret")
 	}
-	v := &Vote{Question: q, Number: len(t.Votes) + 1, State: Open}
 	if h := q.Hands; h != nil {
 		v.Cast = h[0] + h[1] + h[2]
 		if t.Assembly == nil || !q.IsMotion() || q.IsSecret() || slices.Min(h[:]) < 0 || v.Cast == 0 ||
-			max(v.Cast, slices.Max(h[:])) > t.Voices() {
-			return association.Refuse(phrase.New("vote.bad-hands", t.Voices()))
+			max(v.Cast, slices.Max(h[:])) > voices {
+			return association.Refuse(phrase.New("vote.bad-hands", voices))
 		}
 		v.count(v.shownHands())
+		t.showHandsOfHolders(v)
 	}
 	v.Tellers, err = s.tellers(q.Tellers)
 	t.saveVote(v)
@@ -156,37 +179,6 @@ type envelope struct {
 }
 
 func (v *Vote) ballotKey(voter string) string { return ballotKeys + v.ID + "/" + voter }
-
-// Right is why somebody may cast the ballot of a voter; "": she may not.
-type Right string
-
-// OnPaper is that of who presides, for a voter without a login, unless the vote is secret.
-const (
-	Own     Right = "own"
-	ByProxy Right = "proxy"
-	OnPaper Right = "paper"
-)
-
-// right is the one place that says who may cast which ballot.
-func (m *Sitting) right(v *Vote, voter *Voter) Right {
-	if !voter.hasVote() || !m.hasVoice(voter) {
-		return ""
-	}
-	holder, acts := m.Holder(voter), voter
-	if !m.IsPresent(voter) {
-		acts = holder
-	}
-	switch {
-	case voter.Person == m.Reader.ID && acts == voter:
-		return Own
-	case holder != nil && holder.Person == m.Reader.ID && m.IsPresent(holder) &&
-		(m.Assembly == nil || acts == holder || voter.Person == ""):
-		return ByProxy
-	case m.Presides && acts.Person == "" && !v.IsSecret() && (holder == nil || holder.Person == ""):
-		return OnPaper
-	}
-	return ""
-}
 
 // Paper is a ballot that somebody may cast, or that was cast in her name.
 type Paper struct {
@@ -222,40 +214,4 @@ func (s Service) Papers(ctx context.Context, by *people.Person, r Ref) (all []Pa
 		return nil
 	}))
 	return all, err
-}
-
-// Cast adds the ballot of a voter, and gives the code by which it is found among the published ones. The first ballot
-// for a voter counts. The code of a secret one is stored only inside it.
-func (s Service) Cast(ctx context.Context, by *people.Person, r Ref, voter string, marks tally.Marks) (string, error) {
-	code := rand.Text()[:codeLength]
-	return code, s.change(ctx, by, r.Sitting, onVote(r, func(t step, v *Vote) error {
-		right := t.right(v, t.Voter(voter))
-		switch {
-		case !v.TakesBallots(t.Today):
-			return refuse("vote.closed")
-		case right == "":
-			return association.ErrDenied
-		case !v.Fits(marks):
-			return refuse("vote.bad-marks")
-		}
-		_, err := association.Get[envelope](ctx, t.Step, v.ballotKey(voter))
-		if !errors.Is(err, association.ErrNotFound) {
-			return cmp.Or(err, refuse("vote.twice"))
-		}
-		if right == ByProxy || !t.IsPresent(t.Voter(voter)) { // a proxy that was used and taken back still counts
-			holder := t.Proxies[voter].Holder
-			if set(&v.ByProxy, holder, v.ByProxy[holder]+1); v.ByProxy[holder] > t.ProxiesMax {
-				return refuse("vote.proxies-max")
-			}
-		}
-		e := &envelope{By: by.ID}
-		if right != Own {
-			e.ByName = by.Label()
-		}
-		e.Content, err = v.seal(r, append([]byte(code), marks...))
-		association.Put(t.Step, v.ballotKey(voter), e)
-		v.Cast++
-		t.saveVote(v)
-		return err
-	}))
 }

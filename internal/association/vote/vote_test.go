@@ -55,7 +55,7 @@ func TestRollIsWhoWasAMemberWhenTheVoteBegan(t *testing.T) {
 	w.equal(v.Outcome(), "Adopted: 2 yes, 1 no, 0 abstaining.")
 	w.equal(strings.Contains(string(w.locked(v.File)), " Granny (m00)\n"), true)
 	w.refused("vote.closed", w.cast(r, chair, chair.voter, no))
-	w.refused("vote.closed", w.Cancel(w.ctx, w.chair, r, "I lost"))
+	w.refused("vote.decided", w.Cancel(w.ctx, w.chair, r, "I lost"))
 }
 
 func TestProxiesAreBoundedAndNeverPassedOn(t *testing.T) {
@@ -70,12 +70,11 @@ func TestProxiesAreBoundedAndNeverPassedOn(t *testing.T) {
 	w.refused("vote.proxy-chain", give(b, a.voter))
 	w.refused("vote.proxy-chain", give(holder, b.voter))
 	w.Must(w.cast(r, holder, a.voter, yes))
-	w.Must(give(a, ""))
+	w.refused("vote.twice", give(a, ""))
 	w.refused("vote.twice", w.cast(r, a, a.voter, no))
-	w.Must(give(b, holder.voter))
-	w.refused("vote.proxies-max", w.cast(r, holder, b.voter, yes))
+	w.Must(give(b, w.m[0].voter))
 	w.Must(give(b, ""))
-	w.refused(denied, w.cast(r, holder, b.voter, yes))
+	w.refused(denied, w.cast(r, w.m[0], b.voter, yes))
 }
 
 // Givers and their holder vote at once, each at a node of her own, and the chair closes in the middle of it.
@@ -85,13 +84,14 @@ func TestEveryAcknowledgedBallotCountsOnceWhicheverNodeTookIt(t *testing.T) {
 	for _, m := range w.m[1:] {
 		w.Must(w.SetProxy(w.ctx, m.Person, r.Sitting, m.voter, holder.voter))
 	}
+	w.Pass(fortnight)
 	var running sync.WaitGroup
 	var taken atomic.Int32
 	for _, m := range w.m[1:] {
 		var hers atomic.Int32
 		for _, by := range []*member{m, holder} {
 			running.Go(func() {
-				node := Service{association.New(w.World.Affairs.Options)}
+				node := New(association.New(w.World.Affairs.Options))
 				if _, err := node.Cast(w.ctx, by.Person, r, m.voter, yes); err == nil {
 					if w.equal(hers.Add(1), 1); taken.Add(1) == 8 {
 						w.equal(node.Close(w.ctx, w.chair, r), nil)
@@ -110,11 +110,13 @@ func TestLastDayAndQuorumHold(t *testing.T) {
 	for quorum, want := range map[string]State{"1/3": NoQuorum, "25 %": Counted, "2": NoQuorum} {
 		q := motion()
 		q.Until = association.DayOf(w.Now().UTC()).Add(0, 0, 1)
-		r := w.start(Terms{Quorum: quorum}, q)
+		r := w.start(Terms{Quorum: quorum, ProxiesMax: 1}, q)
 		w.agree(r, w.m[0])
 		w.refused(denied, w.Close(w.ctx, w.chair, r))
 		w.Pass(48 * time.Hour)
 		w.refused("vote.closed", w.cast(r, w.m[3], w.m[3].voter, yes))
+		w.refused(denied, w.SetProxy(w.ctx, w.m[3].Person, r.Sitting, w.m[3].voter, w.m[0].voter))
+		w.refused("vote.decided", w.Cancel(w.ctx, w.chair, r, "I have read the disks"))
 		w.Must(w.Close(w.ctx, w.m[3].Person, r))
 		w.equal(w.finish(r).State, want)
 	}
@@ -129,10 +131,11 @@ func TestCircleVotesAmongItself(t *testing.T) {
 	w.refused(denied, w.cast(r, w.m[0], w.chair.ID, yes))
 	w.refused(denied, w.Close(w.ctx, w.chair, r))
 	w.Must(w.cast(r, w.m[3], w.m[3].ID, no))
+	w.Pass(fortnight)
 	w.Must(w.Close(w.ctx, w.m[2].Person, r))
 
 	q.ID = w.start(Terms{}, motion()).Sitting // by its id, the circle neither replaces nor lists another vote
-	w.Must(w.Start(w.ctx, w.m[2].Person, g.ID, Terms{}, q))
+	w.refused("vote.form-used", w.Start(w.ctx, w.m[2].Person, g.ID, Terms{}, q))
 	all, _, err := w.List(w.ctx, w.m[3].Person, Series{Circle: g.ID}, 0)
 	w.Must(err)
 	w.equal(len(all), 1)

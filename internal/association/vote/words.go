@@ -19,6 +19,34 @@ func (s Signature) Words(settings *association.Settings) phrase.Phrase {
 	return phrase.New("minutes.secretary", s.Name, When(s.Time, settings))
 }
 
+// Words say them.
+func (t Terms) Words() phrase.Phrase {
+	return phrase.New("assembly.terms", cmp.Or(t.Quorum, "0"), t.ProxiesMax)
+}
+
+// Words say who acted for whom.
+func (d *Deputy) Words() phrase.Phrase {
+	if d.Holder == "" {
+		return phrase.New("minutes.paper-ballot", d.For, d.BallotEnteredBy)
+	}
+	p := phrase.New("minutes.proxy", d.For, d.Holder)
+	if d.ProxyEnteredBy != "" {
+		p = phrase.New("minutes.paper-proxy", p, d.ProxyEnteredBy)
+	}
+	if d.BallotEnteredBy != "" {
+		p = phrase.New("minutes.paper-ballot", p, d.BallotEnteredBy)
+	}
+	return p
+}
+
+// Times say how long people had to vote.
+func (v *Vote) Times(settings *association.Settings) phrase.Phrase {
+	if v.Closed.IsZero() {
+		return phrase.New("vote.asked", When(v.Opened, settings))
+	}
+	return phrase.New("vote.held", When(v.Opened, settings), When(v.Closed, settings))
+}
+
 // Attendance says how many votes are in the room.
 func (m *Sitting) Attendance() phrase.Phrase {
 	return m.withQuorum(phrase.New("assembly.voices", m.Voices(), len(m.Electors())))
@@ -27,8 +55,11 @@ func (m *Sitting) Attendance() phrase.Phrase {
 // Turnout says how many have voted.
 func (m *Sitting) Turnout(v *Vote) phrase.Phrase {
 	p := phrase.New("vote.turnout", v.Cast, len(m.Electors()))
-	if m.Assembly != nil {
-		return p
+	if v.Casters != 0 && v.Casters != v.Cast {
+		p = phrase.New("vote.casters", p, v.Casters)
+	}
+	if m.Assembly != nil && v.Able != nil {
+		p = phrase.New("vote.voices", p, v.Able.size())
 	}
 	return m.withQuorum(p)
 }
@@ -84,7 +115,7 @@ func (v *Vote) Outcome() phrase.Phrase {
 	case TooFew:
 		return phrase.New("vote.too-few")
 	case Cancelled:
-		return phrase.New("vote.cancelled", v.Reason)
+		return v.cancellation()
 	case Counted:
 	}
 	if m := v.Result.Motion; m != nil && m.Adopted {
@@ -105,4 +136,16 @@ func (v *Vote) Outcome() phrase.Phrase {
 		return phrase.New("vote.tie", chosen, strings.Join(undecided, ", "))
 	}
 	return chosen
+}
+
+// cancellation also says what was known of the result, or could be.
+func (v *Vote) cancellation() phrase.Phrase {
+	p := phrase.New("vote.cancelled", v.Reason)
+	switch h := v.Hands; {
+	case h != nil:
+		return phrase.New("vote.cancelled.hands", p, h[tally.Yes], h[tally.No], h[tally.Abstain])
+	case v.Cast > 0 && v.Peeled == len(v.Tellers)-1:
+		return phrase.New("vote.cancelled.teller", p, v.Tellers[v.Peeled].Name)
+	}
+	return p
 }

@@ -36,7 +36,7 @@ var yes, no = tally.Marks{tally.Yes}, tally.Marks{tally.No}
 
 func newWorld(t *testing.T, members int, options ...storetest.Option) *world {
 	w := &world{World: associationtest.New(t, options...), t: t, ctx: t.Context()}
-	w.Service = Service{w.World.Affairs}
+	w.Service = New(w.World.Affairs)
 	for i := range members {
 		p, _ := w.Login(fmt.Sprintf("m%02d", i), signers[min(i, 2):min(i+1, 2)]...)
 		w.m = append(w.m, &member{Person: p, voter: w.Admit(p).ID})
@@ -115,6 +115,9 @@ func (w *world) sitting(id string) *Sitting {
 // finish closes a vote, and has its tellers do their part.
 func (w *world) finish(r Ref) *Vote {
 	w.t.Helper()
+	if m := w.sitting(r.Sitting); !m.isDecided(m.Vote(r.Vote)) {
+		w.Pass(m.ClosesFrom(m.Vote(r.Vote)).Sub(w.Now()))
+	}
 	w.Must(w.Close(w.ctx, w.chair, r))
 	for i := 0; ; i++ {
 		if v := w.sitting(r.Sitting).Vote(r.Vote); v.IsOver() {
