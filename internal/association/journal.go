@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -51,7 +52,7 @@ func (s *Service) afterStep(ctx context.Context, f func(context.Context) error) 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), afterStepMax)
 	defer cancel()
 	if err := f(ctx); err != nil {
-		s.Logger.WarnContext(ctx, "the association's records will be tidied later", "error", err)
+		s.Logger.WarnContext(ctx, "the association's records will be tidied later", slog.Any("error", err))
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
@@ -146,7 +147,8 @@ func (s Service) handOn(ctx context.Context, by *people.Person, r Ref) error {
 		return s.letterAbout(l, m, phrase.New("vote.subject.teller", m.Votes[0].Title))
 	})
 	if err != nil && !errors.Is(err, association.ErrUnreachable) { // the page says whose turn it is, too
-		s.Affairs.Logger.WarnContext(ctx, "a teller was not told of her turn", "vote", m.ID, "error", err)
+		s.Affairs.Logger.WarnContext(ctx, "a teller was not told of her turn", slog.String("vote", m.ID),
+			slog.Any("error", err))
 	}
 	return nil
 }
