@@ -69,20 +69,39 @@ func (s *Service) ImportCSV(ctx context.Context, by people.Actor, data []byte) (
 	if !slices.Contains(header, "name") {
 		return 0, Refuse(phrase.New("affairs.columns", strings.ReplaceAll(columns, " ", ", ")))
 	}
+	file := sheet{header, map[string]bool{}}
+	for _, row := range rows[1:] {
+		file.references[file.cells(row)["reference"]] = true
+	}
 	err = s.View(ctx, Affairs, func(t *Step) error {
 		defer clear(t.written)
-		return t.importRows(ctx, header, rows[1:])
+		return t.importRows(ctx, file, rows[1:])
 	})
 	for some := range slices.Chunk(rows[1:], (WritesMax-1)/5) {
 		if err == nil {
-			err = s.keep(ctx, by, func(t *Step) error { return t.importRows(ctx, header, some) })
+			err = s.keep(ctx, by, func(t *Step) error { return t.importRows(ctx, file, some) })
 		}
 	}
 	return len(rows) - 1, err
 }
 
+// sheet is what each part of an import knows of the whole file.
+type sheet struct {
+	header     []string
+	references map[string]bool
+}
+
+func (s sheet) cells(row Row) map[string]string {
+	cells := map[string]string{}
+	for n, cell := range row.Cells[:min(len(s.header), len(row.Cells))] {
+		cells[s.header[n]] = cell
+	}
+	return cells
+}
+
 // importer finds whom the lines of a file are about.
 type importer struct {
+	sheet
 	byID, byLogin map[string]*Party
 	byName        map[string][]*Party
 	// lines are the earlier ones of the file, by party.
@@ -90,6 +109,9 @@ type importer struct {
 }
 
 func (m *importer) add(p *Party) {
+	for _, former := range p.FormerIDs {
+		m.byID[former] = p
+	}
 	if m.byID[p.ID] = p; p.Person != "" && p.People == 0 {
 		m.byLogin[p.Person] = p
 	}
@@ -98,59 +120,77 @@ func (m *importer) add(p *Party) {
 	}
 }
 
-// find is for a line without a reference; nil: it is about somebody new. Where it could be either, a human must say:
-// a wrong guess gives one person two votes, or two people one. Who has a login chooses her own mail address, so that
-// address proves nothing.
+// likeness tells whether a line is about a party of its name, or may be. Who has a login chooses her own addresses, so
+// they prove nothing; and anybody can apply under the name of a member.
+func likeness(said, p *Party) (is, mayBe bool) {
+	sameMail := strings.EqualFold(p.Email, said.Email)
+	switch {
+	case p.Person == "":
+		moved := p.Email == "" && differ(p.Address, said.Address)
+		return sameMail && !moved, sameMail || !differ(p.Email, said.Email)
+	case p.Person == said.Person:
+		is = !p.isNothing() || p.People > 0 // a person's request is taken over
+		return is, is
+	case p.isNothing():
+		return false, false
+	}
+	return false, said.Person == "" || p.People > 0 || sameMail && p.Email != ""
+}
+
+func differ(a, b string) bool { return a != "" && b != "" && a != b }
+
+// find is for a line without a reference that is known; nil: it is about somebody new. Where it could be either, a
+// human must say: a wrong guess gives one person two votes, or two people one.
 func (m *importer) find(said *Party) (*Party, error) {
-	var same, perhaps []*Party
+	var same []*Party
+	possible := 0
 	for _, p := range m.byName[phrase.Fold(said.Name)] {
-		sameMail := strings.EqualFold(p.Email, said.Email)
-		switch {
-		case p.Person != "" && p.Person == said.Person && (!p.isNothing() || p.People > 0):
-			return p, nil
-		case p.Person != "" && (said.Person != "" || p.isNothing()): // anybody can apply under the name of a member
-		case sameMail && p.Person == "":
+		is, mayBe := likeness(said, p)
+		if !mayBe || isID(said.ID) && m.references[p.ID] { // then the file tells them apart
+			continue
+		}
+		if possible++; is {
 			same = append(same, p)
-		case sameMail || p.Email == "" || said.Email == "":
-			perhaps = append(perhaps, p)
 		}
 	}
-	switch her := m.byLogin[said.Person]; {
-	case her != nil && said.People == 0 && said.Name == "":
+	her := m.byLogin[said.Person]
+	if said.People > 0 || her != nil && her.Person != said.Person {
+		her = nil
+	}
+	switch {
+	case isID(said.ID):
+	case her != nil && (said.Name == "" || slices.Contains(same, her)):
 		return her, nil
-	case her != nil && said.People == 0 && !her.isNothing():
+	case her != nil && !her.isNothing() && (len(same) != 1 || same[0].People == 0):
 		return nil, Refuse(phrase.New("affairs.other-name", her.Name))
-	case len(same) == 1:
+	case len(same) == 1 && (possible == 1 || !same[0].isNothing()):
 		return same[0], nil
-	case len(same)+len(perhaps) > 0:
+	}
+	if possible > 0 {
 		return nil, Refuse(phrase.New("affairs.namesake", said.Name))
 	}
 	return nil, nil
 }
 
-// repeats tells whether an earlier line of a party has the same period or another address: it is that of a namesake.
+// repeats tells whether an earlier line of a party has the same period, or another address or login, as a namesake
+// would.
 func (m *importer) repeats(p *Party, cells map[string]string) bool {
 	status := func(cells map[string]string) Status { return cmp.Or(Status(english(cells["status"])), Member) }
 	return slices.ContainsFunc(m.lines[p], func(earlier map[string]string) bool {
-		differ := func(column string) bool {
-			return earlier[column] != "" && cells[column] != "" && earlier[column] != cells[column]
-		}
-		return differ("address") || status(earlier) == status(cells) && !differ("since")
+		return differ(earlier["address"], cells["address"]) || cells["reference"] != p.ID &&
+			earlier["login"] != cells["login"] ||
+			status(earlier) == status(cells) && !differ(earlier["since"], cells["since"])
 	})
 }
 
-func (t *Step) importRows(ctx context.Context, header []string, rows []Row) error {
+func (t *Step) importRows(ctx context.Context, file sheet, rows []Row) error {
 	all, err := t.Parties(ctx)
-	m := &importer{map[string]*Party{}, map[string]*Party{}, map[string][]*Party{}, map[*Party][]map[string]string{}}
+	m := &importer{file, map[string]*Party{}, map[string]*Party{}, map[string][]*Party{}, map[*Party][]map[string]string{}}
 	for _, p := range all {
 		m.add(p)
 	}
 	for i := 0; err == nil && i < len(rows); i++ {
-		cells := map[string]string{}
-		for n, cell := range rows[i].Cells[:min(len(header), len(rows[i].Cells))] {
-			cells[header[n]] = cell
-		}
-		err = rows[i].Blame(t.importRow(ctx, m, cells))
+		err = rows[i].Blame(t.importRow(ctx, m, file.cells(rows[i])))
 	}
 	return err
 }
@@ -158,12 +198,17 @@ func (t *Step) importRows(ctx context.Context, header []string, rows []Row) erro
 func (t *Step) importRow(ctx context.Context, m *importer, cells map[string]string) error {
 	said := &Party{ID: cells["reference"]}
 	p, err := m.byID[said.ID], t.fill(said, cells, true)
-	if err == nil && !isID(said.ID) {
-		said.ID = NewID()
+	if p != nil && p.ID != said.ID && said.isNothing() { // the line of a request that was taken over
+		return err
+	}
+	if err == nil && p == nil {
 		p, err = m.find(said)
 	}
 	if err != nil {
 		return err
+	}
+	if !isID(said.ID) {
+		said.ID = NewID()
 	}
 	if m.repeats(p, cells) {
 		return Refuse(phrase.New("affairs.namesake", p.Name))

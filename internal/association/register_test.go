@@ -118,17 +118,32 @@ func TestDuesHoldAlikeInWhateverOrderTheyAreBookedOrTakenBack(t *testing.T) {
 func TestImportGuessesNothingAboutNamesakes(t *testing.T) {
 	b := newBarn(t)
 	b.Login("bob")
+	eve, _ := b.Login("eve")
+	b.Must(b.load("name,address,people,login\nJean,Lille\nChoir,,25,bob\nBand,,4"))
+	b.apply(eve, association.Contact{Name: "Band", People: 4})
 	b.Must(b.load("name,email,login,status\nBob,b@example.org,bob,user\nAda,a@example.org\nAda,other@example.org"))
 	before := b.csv()
 	for file, why := range map[string]string{
 		"name\nJo\nJo": "line 3: Jo is in",
 		"name,status,address\nJo,user,Lille\nJo,member,Pau": "line 3: Jo is in",
+		"name,email\nBob,old@example.org":                   "Bob is in",
+		"name,people,login\nChoir,25,eve":                   "Choir is in",
+		"name,people,login\nBand,4,eve":                     "Band is in",
+		"name,address,login\nJean,Pau,eve":                  "Jean is in",
+		"reference,name,email\nTYPE2345,Ada,a@example.org":  "Ada is in",
+		"name,status,login\nJo,user\nJo,member,eve":         "line 3: Jo is in",
 		"name\nAda": "Ada is in",
 		"name,email,status\nBob,b@example.org,member": "Bob is in",
 		"name,login\nThe choir,bob":                   "that of Bob",
 	} {
 		b.refused(b.load(file), why)
 	}
+	b.Must(b.load("name,login\nChoir,bob\nBob,bob"))
+	other := newBarn(t)
+	other.Login("bob")
+	other.Login("eve")
+	b.Must(other.load(before))
+	b.is("true", other.csv() == before)
 	b.is("true 2", b.csv() == before, strings.Count(before, ",Ada,"))
 }
 
@@ -137,7 +152,9 @@ func TestReferenceOfARequestStaysGoodWhenItsLoginIsFoundInTheRegister(t *testing
 	ada, _ := b.Login("ada")
 	b.Must(b.load("reference,name\nADA23456,Ada"))
 	request := b.apply(ada, association.Contact{Name: "Ada"})
-	b.Must(b.load("name,login\nAda,ada"))
+	for range 2 {
+		b.Must(b.load("reference,name,login,status\nADA23456,Ada,ada,member\n" + request + ",Ada,ada,none"))
+	}
 	b.is("["+request+"] 15.00", b.party("ADA23456").FormerIDs, b.party("ADA23456").Pledged(member).Amount)
 }
 

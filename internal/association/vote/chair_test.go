@@ -165,3 +165,25 @@ func TestMistypedShowOfHandsIsCancelledInPlainSight(t *testing.T) {
 	w.endsWith(id, "mistyped (m00). On record were 1 yes, 2 no", "Adopted: 2 yes")
 	w.refused("vote.decided", w.Cancel(w.ctx, w.chair, right, "too late"))
 }
+
+func TestWhoIsTickedLateHasTimeToVote(t *testing.T) {
+	w := newWorld(t, 3)
+	r := w.ask(w.meet(Terms{}, 2), motion())
+	w.agree(r, w.m[:2]...)
+	w.Pass(time.Hour)
+	w.Must(w.Attend(w.ctx, w.chair, r.Sitting, []string{w.m[2].voter}, nil))
+	w.refused(denied, w.Close(w.ctx, w.chair, r))
+	w.Pass(2 * time.Minute)
+	w.Must(w.Close(w.ctx, w.chair, r))
+}
+
+func TestTickNeitherVoidsAMembersProxyNorWakesOneOnPaper(t *testing.T) {
+	w := newWorld(t, 4)
+	id, holder, absent, present := w.meet(Terms{ProxiesMax: 2}, 4), w.m[1], w.m[2], w.m[3]
+	w.Must(w.SetProxy(w.ctx, absent.Person, id, absent.voter, holder.voter))
+	w.Must(w.SetProxy(w.ctx, w.chair, id, present.voter, holder.voter))
+	r := w.ask(id, motion())
+	w.Must(w.Attend(w.ctx, w.chair, id, nil, []string{present.voter}))
+	w.Must(w.cast(r, holder, absent.voter, no))
+	w.refused(denied, w.cast(r, holder, present.voter, yes))
+}

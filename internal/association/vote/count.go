@@ -27,10 +27,11 @@ func (m *Sitting) ClosesFrom(v *Vote) time.Time {
 	if m.Assembly != nil {
 		withMost, without = 2*time.Minute, 10*time.Minute
 	}
+	wait := without
 	if 2*v.Cast > v.Able.size() {
-		return v.Opened.Add(withMost)
+		wait = withMost
 	}
-	return v.Opened.Add(without)
+	return slices.MaxFunc([]time.Time{v.Opened.Add(wait), v.Grew.Add(withMost)}, time.Time.Compare)
 }
 
 // isDecided tells whether no ballot can come any more, unless somebody joins the assembly.

@@ -3,6 +3,7 @@ package vote
 import (
 	"cmp"
 	"math/bits"
+	"time"
 )
 
 // voterSet has a bit for each place on a frozen roll.
@@ -33,6 +34,8 @@ type Electorate struct {
 	Represented voterSet `json:"represented,omitempty"`
 	// Able are those whose ballots somebody can cast. Only they count for the quorum of an assembly.
 	Able voterSet `json:"able,omitempty"`
+	// Grew is when the last of them came, if that was after the vote was opened.
+	Grew time.Time `json:"grew,omitzero"`
 }
 
 // admit adds those to an open vote who are there now.
@@ -42,7 +45,8 @@ func (m *Sitting) admit(v *Vote) {
 			v.Present.add(voter)
 		}
 		holder := m.Holder(voter)
-		if m.IsPresent(holder) && (m.Assembly == nil || !m.IsPresent(voter) || voter.Person == "") {
+		// No tick of who presides voids a proxy that a voter has entered, or puts one on paper above the voter herself.
+		if m.IsPresent(holder) && (m.Proxies[voter.ID].EnteredBy == "" || !v.Present.has(voter) || voter.Person == "") {
 			v.Represented.add(voter)
 		}
 		// In a vote by itself, who has no login can still send a proxy.

@@ -195,15 +195,17 @@ func (s Service) currentRoll(ctx context.Context, m *Sitting) (roll []*Voter, er
 	return roll, err
 }
 
-// membersOn takes a member whose login was erased for one who has none.
+// membersOn takes a member who has given up her login for one who has none.
 func (s Service) membersOn(ctx context.Context, d association.Day) (roll []*Voter, _ error) {
 	parties, err := s.Affairs.Roll(ctx, d)
 	for _, p := range parties {
 		v := &Voter{ID: p.ID, Name: p.Name, NoVote: p.NoVote}
-		if login, err := s.people().Person(p.Person); err == nil {
-			v.Name, v.Person = withLogin(p.Name, login), p.Person
-		} else if !errors.Is(err, people.ErrNotFound) {
+		switch login, err := s.people().Person(p.Person); {
+		case errors.Is(err, people.ErrNotFound):
+		case err != nil:
 			return nil, err
+		case login.State == people.Active || login.State == people.Suspended:
+			v.Name, v.Person = withLogin(p.Name, login), p.Person
 		}
 		roll = append(roll, v)
 	}
@@ -231,6 +233,10 @@ type step struct {
 func (t step) save() {
 	association.Put(t.Step, sittingKey, t.Sitting)
 	for _, v := range t.openVotes() {
+		before := v.Able.size()
+		if t.admit(v); v.Able.size() > before {
+			v.Grew = t.Now
+		}
 		t.saveVote(v)
 	}
 }

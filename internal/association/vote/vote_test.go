@@ -9,6 +9,8 @@ import (
 
 	"grange/internal/association"
 	"grange/internal/association/vote/tally"
+	"grange/internal/mailbox/mailboxtest"
+	"grange/internal/people"
 )
 
 func TestRollIsWhoWasAMemberWhenTheVoteBegan(t *testing.T) {
@@ -140,4 +142,11 @@ func TestCircleVotesAmongItself(t *testing.T) {
 	w.Must(err)
 	w.equal(len(all), 1)
 	w.equal(all[0].Votes[0].Outcome(), "Rejected: 0 yes, 1 no, 0 abstaining.")
+}
+
+func TestMemberWhoGaveUpHerLoginVotesOnPaper(t *testing.T) {
+	w := newWorld(t, 3)
+	_, err := w.People.SetState(w.ctx, mailboxtest.Operator, w.m[2].ID, people.Leaving)
+	w.Must(err)
+	w.Must(w.cast(w.start(Terms{}, motion()), w.m[0], w.m[2].voter, yes))
 }
