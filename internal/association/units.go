@@ -20,15 +20,23 @@ var amountForm = sync.OnceValue(func() *regexp.Regexp {
 		`(?:([.,])(\d{1,2}))?$`)
 })
 
+// Building these takes kilobytes, and a file has thousands of amounts.
+var (
+	plainAmount = sync.OnceValue(func() *strings.Replacer {
+		return strings.NewReplacer("−", "-", "\u00a0", " ", "\u202f", " ", "'", " ", "€", "")
+	})
+	withoutMarks = sync.OnceValue(func() *strings.Replacer { return strings.NewReplacer(" ", "", ",", "", ".", "") })
+)
+
 // ParseCents reads "12", "12.5", "-1 234,56 €" or "1,234.56". It refuses "1,234", which has two meanings, and never
 // rounds.
 func ParseCents(text string) (Cents, error) {
-	plain := strings.NewReplacer("−", "-", "\u00a0", " ", "\u202f", " ", "'", " ", "€", "").Replace(text)
+	plain := plainAmount().Replace(text)
 	m := amountForm().FindStringSubmatch(strings.TrimSpace(plain))
 	if m == nil || m[3] == "" && strings.ContainsAny(m[2], ".,") || m[3] != "" && strings.Contains(m[2], m[3]) {
 		return 0, Refuse(phrase.New("affairs.amount", fmt.Sprintf("%.30s", text)))
 	}
-	n, err := strconv.ParseInt(m[1]+strings.NewReplacer(" ", "", ",", "", ".", "").Replace(m[2])+(m[4] + "00")[:2], 10, 64)
+	n, err := strconv.ParseInt(m[1]+withoutMarks().Replace(m[2])+(m[4] + "00")[:2], 10, 64)
 	return Cents(n), err
 }
 
