@@ -5,19 +5,22 @@ import (
 	"encoding/csv"
 	"errors"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/unicode"
 
 	"grange/internal/phrase"
 )
 
 // Bounds of a CSV file.
 const (
-	CSVMax     = 4 << 20 // bytes
-	csvRowsMax = 20_000
+	CSVMax      = 4 << 20 // bytes
+	csvRowsMax  = 20_000
+	csvCellsMax = 1000 // of a line
 )
 
 // formulaMarks begin a cell that a spreadsheet would run.
@@ -37,8 +40,12 @@ func (r Row) Blame(err error) error {
 	return err
 }
 
-// TextOf decodes a file in UTF-8 or Windows-1252.
+// TextOf decodes a file in UTF-8, Windows-1252, or UTF-16 with a byte order mark.
 func TextOf(data []byte) string {
+	if decoded, err := unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Bytes(data); err == nil &&
+		len(data) > 1 {
+		return string(decoded)
+	}
 	if data = bytes.TrimPrefix(data, []byte("\ufeff")); !utf8.Valid(data) {
 		data, _ = charmap.Windows1252.NewDecoder().Bytes(data) // every byte means something
 	}
@@ -61,15 +68,25 @@ func ReadTable(data []byte) (rows []Row, _ error) {
 		return nil, Refuse(phrase.New("affairs.too-many"))
 	}
 	text := TextOf(data)
+	if strings.Contains(text, `="`) { // ="0012" keeps its zeros in a spreadsheet, and is no CSV
+		text = regexp.MustCompile(`(?m)(^|;)=("[^";,\n]+")`).ReplaceAllString(text, "$1$2")
+	}
 	r := csv.NewReader(strings.NewReader(text))
 	r.FieldsPerRecord, r.Comma = -1, separator(text)
 	r.TrimLeadingSpace = r.Comma != '\t'
+	for line := range strings.Lines(text) {
+		if strings.Count(line, string(r.Comma)) > csvCellsMax {
+			return nil, Refuse(phrase.New("affairs.too-many"))
+		}
+	}
 	for len(rows) <= csvRowsMax {
 		cells, err := r.Read()
 		if e, broken := errors.AsType[*csv.ParseError](err); broken {
 			return nil, Row{Line: e.StartLine}.Blame(Refuse(phrase.New("affairs.quotes")))
+		} else if errors.Is(err, io.EOF) {
+			return rows, nil
 		} else if err != nil {
-			return rows, nil //nolint:nilerr // bytes in memory can only end
+			return nil, err
 		}
 		for i, cell := range cells {
 			if len(cell) > 1 && cell[0] == '\'' && strings.ContainsAny(cell[1:2], formulaMarks) {
