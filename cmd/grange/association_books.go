@@ -14,7 +14,8 @@ import (
 
 func (a *app) booksCommand() *cobra.Command {
 	return a.onNode(group("books", "Keep the association's books",
-		a.booksImportCommand(), a.booksBalanceCommand(), a.booksExportCommand(), a.booksCloseCommand()))
+		a.booksImportCommand(), a.booksBalanceCommand(), a.booksExportCommand(), a.booksReverseCommand(),
+		a.booksCloseCommand()))
 }
 
 func (a *app) membersCommand() *cobra.Command {
@@ -58,6 +59,15 @@ func (a *app) importFile(path string, send func([]byte) (admin.ImportedLines, er
 	return a.show(n, func(w io.Writer) {
 		if fmt.Fprintf(w, "lines imported\t%d\n", n.Imported); n.Known > 0 {
 			fmt.Fprintf(w, "in the books already\t%d\n", n.Known)
+		}
+		if n.Reversed > 0 {
+			fmt.Fprintf(w, "reversed earlier\t%d\n", n.Reversed)
+		}
+		for _, note := range n.Notes {
+			fmt.Fprintf(w, "note\t%s\n", note)
+		}
+		if n.Warning != "" {
+			fmt.Fprintf(w, "warning\t%s\n", n.Warning)
 		}
 	})
 }
@@ -132,6 +142,19 @@ func (a *app) booksExportCommand() *cobra.Command {
 		return a.printFile(client.ExportBooks(ctx, *year, *format))
 	})
 	return c
+}
+
+func (a *app) booksReverseCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "reverse NUMBER", Short: "Cancel an entry, such as 2025-0017, by its opposite", Args: exactly("NUMBER"),
+		RunE: a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+			r, err := client.ReverseEntry(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			return a.show(r, func(w io.Writer) { fmt.Fprintf(w, "%s is reversed by %s\n", r.Entry, r.ReversedBy) })
+		}),
+	}
 }
 
 func (a *app) booksCloseCommand() *cobra.Command {

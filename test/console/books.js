@@ -42,9 +42,10 @@ async function receipt(ada, bob) {
   }
 }
 
-async function upload(bob, lines) {
+async function upload(bob, lines, columns = "") {
   await visit(bob, "/books/import");
-  await bob.setInputFiles("#file", { name: "bank.csv", mimeType: "text/csv", buffer: Buffer.from(`Date;Libellé;Montant\n${lines}`) });
+  const buffer = Buffer.from(`Date;Libellé;Montant${columns}\n${lines}`);
+  await bob.setInputFiles("#file", { name: "bank.csv", mimeType: "text/csv", buffer });
   await send(bob, "Show the lines");
 }
 
@@ -53,8 +54,11 @@ async function bank(bob) {
   await upload(bob, `${lines}yesterday;x;1`);
   await sees(bob, "Line 5");
   await upload(bob, lines);
-  assert.deepEqual(await Promise.all([0, 1, 2].map((n) => bob.inputValue(`#category${n}`))), ["same", "same", "754"]);
+  assert.deepEqual(await Promise.all([0, 1, 2].map((n) => bob.inputValue(`#category${n}`))), ["same", "same", ""]);
+  await sees(bob, "It may come from");
+  assert.equal(await bob.locator("select:invalid").count(), 1);
   await look(bob, "books-import");
+  await bob.selectOption("#category2", "754");
   await send(bob, "Book");
   await sees(bob, /53,397.80\s€/);
   await follow(bob, "MERCI");
@@ -64,11 +68,32 @@ async function bank(bob) {
   await look(bob, "books-entries");
   await upload(bob, lines + `${today};FEE;-1,00\n`.repeat(52));
   await sees(bob, "New lines: 52. Imported before: 3.");
-  await bob.selectOption("#category3", "");
+  await bob.selectOption("#category3", "skip");
   await send(bob, "Book");
   await sees(bob, "New lines: 2.");
   await send(bob, "Book");
   await sees(bob, /53,296.80\s€/);
+}
+
+// Cash that the bank's file shows is moved, and a list does not overrule what is booked.
+async function mistakes(bob) {
+  await visit(bob, "/books/new?as=out");
+  await bob.fill("#amount", "9");
+  await bob.fill("#text", "SNCF");
+  await bob.selectOption("#debit", "625");
+  await bob.selectOption("#credit", "530");
+  await send(bob, "Book");
+  await upload(bob, `${today};Fair;10;sales`, ";Catégorie");
+  await send(bob, "Book");
+  await upload(bob, `${today};CB SNCF;-9,00;travel\n${today};Fair;10;dues`, ";Catégorie");
+  await sees(bob, "typed for another account");
+  await sees(bob, "Imported before with another category");
+  await look(bob, "books-import-mistakes");
+  await send(bob, "Book");
+  await sees(bob, /53,297.80\s€/);
+  await follow(bob, "CB SNCF");
+  await follow(bob, "Moves");
+  await sees(bob, "Moved to another account");
 }
 
 async function yearsEnd(bob) {
@@ -79,12 +104,13 @@ async function yearsEnd(bob) {
   await bob.setInputFiles("#file", { name: "bank.pdf", mimeType: "application/pdf", buffer: Buffer.from("%PDF") });
   await send(bob, "Attach");
   await sees(bob, "bank.pdf");
+  await sees(bob, "added by bob");
   await visit(bob, "/books/accounts?year=2022");
   await confirm(bob, "Close the year");
   await sees(bob, "Closed for good by bob");
   await sees(bob, /53,522.70\s€/);
   await look(bob, "books-accounts");
-  assert.match(await downloaded(bob, () => press(bob, "FEC")), /\t754000\tDons\t/);
+  assert.match(await downloaded(bob, () => press(bob, "FEC")), /\t754000\tRessources liées/);
 }
 
 run(async (fresh) => {
@@ -96,4 +122,9 @@ run(async (fresh) => {
   await receipt(ada, bob);
   await yearsEnd(bob);
   await bank(bob);
+  await mistakes(bob);
+  // The largest file fits into the memory that the console has for uploads.
+  await upload(bob, `${today};ONE OF MANY, AGAIN;-0,01\n`.repeat(19900));
+  await send(bob, "Book");
+  await sees(bob, "Imported before: 50.");
 });

@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 
 	"grange/internal/access"
+	"grange/internal/association"
 	"grange/internal/association/books"
 	"grange/internal/phrase"
 )
@@ -29,6 +31,17 @@ type ExportedFile struct {
 type ImportedLines struct {
 	Imported int `json:"imported"`
 	Known    int `json:"known"`
+	// Reversed ones were left out, too: they were imported before, and their entries reversed.
+	Reversed int `json:"reversed,omitempty"`
+	// Notes name lines that a human should look at.
+	Notes   []string `json:"notes,omitempty"`
+	Warning string   `json:"warning,omitempty"`
+}
+
+// Reversal has the numbers of an entry and of its opposite.
+type Reversal struct {
+	Entry      string `json:"entry"`
+	ReversedBy string `json:"reversed_by"`
 }
 
 // Balance is the annual accounts. Amounts are texts such as "-37891.79", which no reader rounds.
@@ -79,6 +92,10 @@ func (s *Server) affairsRoutes() []route {
 			summary: "Export a year of the books.", query: []string{"year", "format"}, response: ExportedFile{},
 		},
 		{
+			method: "POST", path: booksPath + "/reverse", action: manage, handle: s.reverseEntry,
+			summary: "Cancel an entry of the books by its opposite.", query: []string{"entry"}, response: Reversal{},
+		},
+		{
 			method: "POST", path: booksPath + "/close", action: manage, handle: s.inYear(closeYear),
 			summary: "Close a year of the books for good.", query: []string{"year"}, response: Balance{},
 		},
@@ -100,7 +117,29 @@ func (s *Server) importBooks(r *http.Request) (any, error) {
 	}
 	account := cmp.Or(books.Account(r.URL.Query().Get("account")), books.Bank)
 	o, err := books.For(s.o.Affairs, operator(r)).ImportList(r.Context(), file.Content, account)
-	return ImportedLines{o.Booked, o.Known}, err
+	english := phrase.English()
+	n := ImportedLines{
+		Imported: o.Booked, Known: o.Known, Reversed: o.Reversed,
+		Warning: english.SentenceOr(o.Warning, ""),
+	}
+	for _, note := range o.Notes {
+		n.Notes = append(n.Notes, english.SentenceOr(&note, ""))
+	}
+	return n, err
+}
+
+func (s *Server) reverseEntry(r *http.Request) (any, error) {
+	b, number := books.For(s.o.Affairs, operator(r)), r.URL.Query().Get("entry")
+	if err := b.Reverse(r.Context(), number); errors.Is(err, association.ErrNotFound) {
+		return nil, &Error{Code: NotFound, Message: "there is no entry with this number"}
+	} else if err != nil {
+		return nil, err
+	}
+	e, err := b.Entry(r.Context(), number)
+	if err != nil {
+		return nil, err
+	}
+	return Reversal{e.Number, e.ReversedBy}, nil
 }
 
 func (s *Server) inYear(handle func(*http.Request, books.Books, int) (any, error)) func(*http.Request) (any, error) {
@@ -184,6 +223,11 @@ func (c *Client) Balance(ctx context.Context, year string) (b Balance, err error
 // ExportBooks writes a year in one of books.Formats.
 func (c *Client) ExportBooks(ctx context.Context, year, format string) (f ExportedFile, err error) {
 	return f, c.call(ctx, http.MethodGet, booksPath+"/export", url.Values{"year": {year}, "format": {format}}, nil, &f)
+}
+
+// ReverseEntry cancels one by its number. It may be repeated.
+func (c *Client) ReverseEntry(ctx context.Context, number string) (r Reversal, err error) {
+	return r, c.call(ctx, http.MethodPost, booksPath+"/reverse", url.Values{"entry": {number}}, nil, &r)
 }
 
 // CloseYear closes one for good.

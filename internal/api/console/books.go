@@ -110,10 +110,10 @@ func (l *ledger) Menu(classes, chosen string) (menu []accountGroup) {
 // Called is how a party stands in a field.
 func (l *ledger) Called(p *association.Party) string { return p.Name + " (" + p.ID + ")" }
 
-// partyCalled is the id of the one party that was typed, or "".
+// partyCalled is the id of the one party that was typed, or "". An applicant has to be chosen from the list.
 func (l *ledger) partyCalled(typed string) string {
 	found := slices.DeleteFunc(slices.Clone(l.Parties), func(p *association.Party) bool {
-		return !strings.HasSuffix(typed, "("+p.ID+")") && !strings.EqualFold(typed, p.Name)
+		return !strings.HasSuffix(typed, "("+p.ID+")") && (books.IsApplicant(p) || !strings.EqualFold(typed, p.Name))
 	})
 	if len(found) != 1 {
 		return ""

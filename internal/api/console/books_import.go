@@ -14,8 +14,11 @@ import (
 // proposalsShown is how many lines a treasurer decides about at a time.
 const proposalsShown = 50
 
-// sameEntry is chosen instead of a category for a line that the books have already.
-const sameEntry = "same"
+// What can be chosen instead of a category.
+const (
+	sameEntry = "same" // the books have the line already
+	skipLine  = "skip"
+)
 
 // proposal is a line of the preview, with what its fields say at first.
 type proposal struct {
@@ -27,7 +30,7 @@ type proposal struct {
 type statementPage struct {
 	*ledger
 	Lines              []proposal
-	Unpaid             []*books.Proposal
+	Unpaid, Differing  []*books.Proposal
 	New, Known, Closed int
 	Next               int // the index of the first new line that is not shown; 0: none
 }
@@ -48,7 +51,9 @@ func showStatement(c *call, l *ledger) error {
 		case p.Unpaid != "":
 			d.Unpaid = append(d.Unpaid, p)
 		case p.Imported != nil:
-			d.Known++
+			if d.Known++; p.Doubt != nil && len(d.Differing) < proposalsShown {
+				d.Differing = append(d.Differing, p)
+			}
 		case p.Closed:
 			d.Closed++
 		case i < int(number32(c.field("from"))):
@@ -65,7 +70,9 @@ func showStatement(c *call, l *ledger) error {
 			if n := strconv.Itoa(i); cmp.Or(p.Match, &books.Entry{}).Number != c.field("match"+n) {
 				c.r.PostForm.Del("category" + n) // she chose it before somebody else booked the same payment
 			}
-			if p.Match != nil {
+			if p.Doubt != nil {
+				line.Chosen = ""
+			} else if p.Match != nil {
 				line.Chosen = sameEntry
 			}
 			d.New, d.Lines = d.New+1, append(d.Lines, line)
@@ -75,7 +82,7 @@ func showStatement(c *call, l *ledger) error {
 }
 
 func importStatement(c *call, l *ledger) error {
-	if err := c.share.Take(8 * books.FileMax); err != nil { // the file, its lines and the page
+	if err := c.share.Take(8 * books.FileMax); err != nil { // the file and the page
 		return err
 	}
 	err := c.receiveLongForm(2*books.FileMax, func(_ string, file io.Reader) error {
@@ -87,15 +94,21 @@ func importStatement(c *call, l *ledger) error {
 	if err != nil || broken != nil {
 		return cmp.Or(err, errForm)
 	}
+	if err := c.share.Take(books.MemoryPerByte * min(len(file), books.FileMax)); err != nil {
+		return err
+	}
 	choices := map[int]books.Choice{}
 	for _, n := range c.r.PostForm["line"] {
+		if c.field("category"+n) == skipLine {
+			continue
+		}
 		choices[int(number32(n))] = books.Choice{
 			Match: c.field("match" + n), Same: c.field("category"+n) == sameEntry,
 			Category: books.Account(c.field("category" + n)), Circle: c.field("circle" + n),
 			Who: c.lines("who" + n), Party: l.partyCalled(c.lines("who" + n)), Register: c.field("register"+n) != "",
 		}
 	}
-	if len(choices) == 0 {
+	if !c.r.PostForm.Has("line") {
 		return showStatement(c, l)
 	}
 	outcome, err := l.books.Import(c.ctx, file, books.Account(c.field("account")), choices)

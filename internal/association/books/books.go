@@ -52,17 +52,30 @@ type Movement struct {
 	Circle string `json:"circle,omitempty"`
 }
 
-// Entry is a movement in the books. Only ReversedBy, Documents and Sources are added later.
+// Entry is a movement in the books. Only ReversedBy, MovedBy, Documents and Sources change later.
 type Entry struct {
 	Number string `json:"number"` // such as "2022-0017"
 	Movement
-	By         string                 `json:"by"` // a name
-	Booked     Day                    `json:"booked"`
-	Reverses   string                 `json:"reverses,omitempty"`
-	ReversedBy string                 `json:"reversed_by,omitempty"`
-	Documents  []association.Document `json:"documents,omitempty"`
+	By         string `json:"by"` // a name
+	Booked     Day    `json:"booked"`
+	Reverses   string `json:"reverses,omitempty"`
+	ReversedBy string `json:"reversed_by,omitempty"`
+	// Moves is an entry that was typed for another account than a file has shown. This one is the transfer between the
+	// two accounts. While it stands, it is that entry's MovedBy.
+	Moves   string `json:"moves,omitempty"`
+	MovedBy string `json:"moved_by,omitempty"`
+	// Pays is the category of the dues or the gift that its party has owed until this payment.
+	Pays      Account      `json:"pays,omitempty"`
+	Documents []Attachment `json:"documents,omitempty"`
 	// Sources are fingerprints of the form and of the lines of files that it stands for. None of them is booked again.
 	Sources []string `json:"sources,omitempty"`
+}
+
+// Attachment is a document of an entry. By and Added are empty in those that were stored without them.
+type Attachment struct {
+	association.Document
+	By    string `json:"by,omitempty"`
+	Added Day    `json:"added,omitempty"`
 }
 
 // Stands tells whether it is neither reversed nor a reversal.
@@ -79,21 +92,11 @@ func (m *Movement) Into(classes string) (sum Cents) {
 	return sum
 }
 
-// opens tells whether it states what was there before the books began.
-func (m *Movement) opens() bool {
-	earlier := func(a Account) bool { return a == Opening || a == "102" || a.under("11") }
-	return (earlier(m.Debit) || earlier(m.Credit)) && m.Into("1") != 0 || m.Debit == Opening && m.Credit.under("16")
-}
-
 // payment is what the register notes of it, if it is dues or a gift that a party has paid.
 func (e *Entry) payment() (p association.Payment, ok bool) {
-	p = association.Payment{ID: e.Number, Day: e.Day, Amount: e.Amount}
-	if e.Credit.under(usersDues) {
-		p.Status = association.User
-	} else if e.Credit.under(membersDues) {
-		p.Status = association.Member
-	}
-	return p, e.Party != "" && e.Reverses == "" && e.Debit.In("5") && (p.Status != "" || e.Credit.under(gifts))
+	category := cmp.Or(e.Pays, e.Credit)
+	p = association.Payment{ID: e.Number, Day: e.Day, Amount: e.Amount, Status: category.status()}
+	return p, e.Party != "" && e.Reverses == "" && e.Debit.In("5") && category.isNoted()
 }
 
 // fingerprint makes one of Entry.Sources. It is stored, so what goes into it must stay the same.
@@ -183,14 +186,20 @@ func (b Books) Book(ctx context.Context, d Draft) (e *Entry, err error) {
 			e = all[i]
 			return l.attach(e, documents...)
 		}
-		e = &Entry{Movement: d.Movement, Sources: []string{source}, Documents: documents}
+		e = &Entry{Movement: d.Movement, Sources: []string{source}}
+		if _, err := l.checkOpening(ctx, e, nil); err != nil {
+			return err
+		}
+		if err := l.linkToDebt(ctx, e); err != nil {
+			return err
+		}
 		if err := l.add(ctx, e); err != nil {
 			return err
 		}
 		if left := year.Budgets[d.Circle].Left(); left < 0 && e.Into(spending) > 0 && !d.OverLimit {
 			return association.Refuse(phrase.New("books.over", (-left).String()))
 		}
-		return nil
+		return l.attach(e, documents...)
 	}
 	if d.Document != nil {
 		if err := b.dryRun(ctx, book); err != nil {
@@ -228,33 +237,49 @@ func (b Books) Attach(ctx context.Context, number string, u Upload) error {
 	return b.change(ctx, attach)
 }
 
-// Reverse cancels an entry by its opposite, once: on the same day, or today if that year is closed.
+// Reverse cancels an entry by its opposite, once: on the same day, or today if that year is closed. The transfer
+// that has moved it to another account is reversed with it.
 func (b Books) Reverse(ctx context.Context, number string) error {
-	return b.change(ctx, func(l *ledger) error {
-		e, err := l.entry(ctx, number)
-		if err != nil || e.ReversedBy != "" {
+	return b.change(ctx, func(l *ledger) error { return l.reverse(ctx, number) })
+}
+
+func (l *ledger) reverse(ctx context.Context, number string) error {
+	e, err := l.entry(ctx, number)
+	if err != nil || e.ReversedBy != "" {
+		return err
+	}
+	if e.Reverses != "" {
+		return association.Refuse(phrase.New("books.reversal"))
+	}
+	opposite := &Entry{Movement: e.Movement, Reverses: e.Number}
+	opposite.Amount = -e.Amount
+	if l.checkOpen(e.Day) != nil {
+		opposite.Day = l.Today
+	} else if e.opens() {
+		l.yearOf(e.Day).Openings--
+	}
+	if err := l.add(ctx, opposite); err != nil {
+		return err
+	}
+	e.ReversedBy = opposite.Number
+	l.touch(e)
+	if e.MovedBy != "" {
+		if err := l.reverse(ctx, e.MovedBy); err != nil {
 			return err
 		}
-		if e.Reverses != "" {
-			return association.Refuse(phrase.New("books.reversal"))
-		}
-		opposite := &Entry{Movement: e.Movement, Reverses: e.Number}
-		opposite.Amount = -e.Amount
-		if l.checkOpen(e.Day) != nil {
-			opposite.Day = l.Today
-		} else if e.opens() {
-			l.yearOf(e.Day).Openings--
-		}
-		if err := l.add(ctx, opposite); err != nil {
+	}
+	if e.Moves != "" {
+		moved, err := l.entry(ctx, e.Moves)
+		if err != nil {
 			return err
 		}
-		e.ReversedBy = opposite.Number
-		l.touch(e)
-		if paid, ok := e.payment(); ok {
-			return l.DropPayment(ctx, e.Party, paid.ID)
-		}
-		return nil
-	})
+		moved.MovedBy = ""
+		l.touch(moved)
+	}
+	if paid, ok := e.payment(); ok {
+		return l.DropPayment(ctx, e.Party, paid.ID)
+	}
+	return nil
 }
 
 // Entry finds one by its number.
@@ -334,7 +359,7 @@ func (b Books) Close(ctx context.Context, year int) error {
 	err := b.dryRun(ctx, func(l *ledger) (err error) {
 		r, err = l.report(ctx, year)
 		closing = Closing{By: l.by, Time: l.Now}
-		return cmp.Or(err, l.checkClosable(l.year(year)))
+		return cmp.Or(err, l.checkClosable(ctx, l.year(year)))
 	})
 	if err != nil || r.Closed != nil {
 		return err
@@ -356,7 +381,7 @@ func (b Books) Close(ctx context.Context, year int) error {
 		if y.Count != r.Count || y.Last != r.Last || !maps.Equal(l.carried(y.Name), r.carried) {
 			return association.Refuse(phrase.New("affairs.changed"))
 		}
-		err := l.checkClosable(y)
+		err := l.checkClosable(ctx, y)
 		y.Closed, y.changed = cmp.Or(y.Closed, &closing), true
 		return err
 	})

@@ -23,6 +23,7 @@ import (
 	"grange/internal/mailbox/mailboxtest"
 	"grange/internal/people"
 	"grange/internal/store"
+	"grange/internal/store/record"
 	"grange/internal/store/storetest"
 )
 
@@ -114,7 +115,7 @@ func TestARealAssemblysYearEndsWithItsPublishedFigures(t *testing.T) {
 	w.equal([]int{len(r.Income), len(r.Expenses)}, []int{3, 6})
 
 	// The next year opens by itself, also if its file says again with what.
-	w.equal(w.list("2023-01-01,Bank,15230.91,opening\n2023-02-01,Disk,-30.91,SERVERS"), Outcome{1, 1, 2023})
+	w.equal(w.list("2023-01-01,Bank,15230.91,opening\n2023-02-01,Disk,-30.91,SERVERS"), Outcome{Booked: 1, Known: 1, Year: 2023})
 	w.equal(w.report(2023).Figures, Figures{
 		Opening: 1523091, Closing: 1520000, Result: -3091, Income: Amounts{}, Expenses: Amounts{"658 Servers": 3091},
 		Assets: Amounts{Bank: 1520000}, Liabilities: Amounts{Opening: 5312270, deficits: -3789179},
@@ -192,10 +193,11 @@ func TestAClosedYearNeverChanges(t *testing.T) {
 func TestAnOpeningBalanceOnTopOfEarlierYearsIsToldAndCannotBeClosed(t *testing.T) {
 	w := newWorld(t)
 	w.assembly()
-	w.book(paid("2021-06-01", 5312270, gifts))
+	w.equal(w.list("2021-06-01,All,53122.70,gifts").Warning != nil, true)
+	w.Must(w.books.Close(t.Context(), 2021))
 	w.equal(w.report(2022).Warning != nil, true)
-	w.refused(w.books.Close(t.Context(), 2021), "2022 has an opening balance")
-	w.Must(errors.Join(w.books.Reverse(t.Context(), "2022-0001"), w.books.Close(t.Context(), 2021)))
+	w.refused(w.books.Close(t.Context(), 2022), "2022-0001 is an opening balance")
+	w.Must(errors.Join(w.books.Reverse(t.Context(), "2022-0001"), w.books.Close(t.Context(), 2022)))
 	w.equal(w.report(2022).Opening, Cents(5312270))
 }
 
@@ -317,7 +319,7 @@ func TestBooksAndLocksComeBackFromABackup(t *testing.T) {
 
 	after := w.report(2022)
 	w.equal([]any{after.Entries, after.Figures}, []any{before.Entries, before.Figures})
-	w.equal(w.locked(w.books.s, after.Entries[2].Documents[0]) == photograph, true)
+	w.equal(w.locked(w.books.s, after.Entries[2].Documents[0].Document) == photograph, true)
 	w.refused(failure(w.books.Book(ctx, paid("2022-12-31", 1, gifts))), "closed for good")
 }
 
@@ -326,4 +328,22 @@ func TestAnOpeningThatDiffersFromLastYearsEndIsNotImportedOnTop(t *testing.T) {
 	w.assembly()
 	w.refused(failure(w.books.ImportList(t.Context(), []byte("2023-01-01,Bank,15231,opening"), Bank)), "15230.91")
 	w.equal(w.report(2023).Closing, Cents(1523091))
+}
+
+func TestALateDocumentIsListedOnceWithWhoAddedItAndWhen(t *testing.T) {
+	w, ctx := newWorld(t), t.Context()
+	w.assembly()
+	w.Must(w.books.Close(ctx, 2022))
+	for range 2 {
+		w.Must(w.books.Attach(ctx, "2022-0003", Upload{"late.pdf", strings.NewReader("bill")}))
+	}
+	e := w.report(2022).Entries[2]
+	w.equal(strings.Count(w.export(2022, Entries), fmt.Sprintf(",%s,%s tess\n", e.Documents[0].SHA256, e.Booked)), 1)
+}
+
+func TestADocumentThatWasStoredWithoutItsDayStaysReadable(t *testing.T) {
+	p, err := record.Decode[page]([]byte(`{"format":1,"record":{"entries":[{"documents":[{"id":"A","size":4}]}]}}`), "")
+	if err != nil || p.Entries[0].Documents[0] != (Attachment{Document: association.Document{ID: "A", Size: 4}}) {
+		t.Errorf("%+v, %v", p, err)
+	}
 }

@@ -37,9 +37,8 @@ const nameKeys = "account."
 // for it in files. Any other number takes the name of the longest one that it begins with.
 var chart = []struct{ key, synonyms string }{
 	{"account.1", ""},
-	{"account.1021", "opening, open, start, starting balance, initial balance, balance, equity, " +
-		"brought forward, carried forward, carry over, ouverture, solde, solde initial, solde d ouverture, " +
-		"report, a nouveau, 890"},
+	{"account.1021", "opening, ouverture, a nouveau, 890"},
+	{"account.1024", ""},
 	{"account.106", ""},
 	{"account.110", ""},
 	{"account.119", ""},
@@ -59,7 +58,7 @@ var chart = []struct{ key, synonyms string }{
 	{"account.5", ""},
 	{"account.5115", ""},
 	{"account.512", ""},
-	{"account.5122", ""},
+	{"account.5122", "savings, epargne, livret a"},
 	{"account.530", "cash"},
 	{"account.6", ""},
 	{"account.604", "services, prestations"},
@@ -78,26 +77,26 @@ var chart = []struct{ key, synonyms string }{
 	{"account.627", "bank, banque"},
 	{"account.6281", ""},
 	{"account.63", "impots"},
-	{"account.641", "wages, staff"},
+	{"account.641", "salary, wages, staff, personnel"},
 	{"account.645", "charges sociales"},
 	{"account.651", "domains, domaines"},
 	{"account.657", ""},
-	{"account.658", "other, autres, divers"},
+	{"account.658", "expense, expenses, depense, depenses, charges, other, autres, divers"},
 	{"account.66", "interest, interets"},
 	{"account.67", ""},
 	{"account.681", ""},
 	{"account.689", ""},
 	{"account.7", ""},
-	{"account.706", "services, prestations"},
-	{"account.707", "sales, ventes"},
+	{"account.706", "services, prestations, billetterie"},
+	{"account.707", "sales, ventes, boutique"},
 	{"account.73", ""},
 	{"account.74", "grant, subsidies, subvention"},
-	{"account.754", "gift, donation, donations, don"},
+	{"account.754", giftWords + ", crowdfunding"},
 	{"account.7542", ""},
 	{"account.755", ""},
-	{"account.756", "dues, membership, cotisation, cotisations, adhesion, adhesions"},
+	{"account.756", duesWords + ", memberships, membership fees, membership dues"},
 	{"account.7562", ""},
-	{"account.758", "other, autres, divers"},
+	{"account.758", "income, recette, recettes, produits, other, autres, divers"},
 	{"account.76", "interest, interets"},
 	{"account.77", ""},
 	{"account.789", ""},
@@ -107,6 +106,23 @@ var chart = []struct{ key, synonyms string }{
 func Dues(s association.Status) Account {
 	return cmp.Or(map[association.Status]Account{association.Member: membersDues, association.User: usersDues}[s], gifts)
 }
+
+// status is that for which it has the dues; "": none.
+func (a Account) status() association.Status {
+	switch {
+	case a.under(usersDues):
+		return association.User
+	case a.under(membersDues):
+		return association.Member
+	}
+	return ""
+}
+
+// isNoted tells whether the register notes what a party pays for it.
+func (a Account) isNoted() bool { return a.status() != "" || a.under(gifts) }
+
+// isOwn tells whether it has a name of the association's own.
+func (a Account) isOwn() bool { return strings.Contains(string(a), " ") }
 
 // Number is the account without its own name.
 func (a Account) Number() string {
@@ -148,56 +164,6 @@ func words(text string) []string {
 
 // simplified is the form in which names are compared.
 func simplified(text string) string { return strings.Join(words(text), " ") }
-
-// categories finds accounts by what people call them. A word can mean two: "services" are sold, and bought.
-type categories map[categoryKey]Account
-
-type categoryKey struct {
-	name     string // simplified
-	incoming bool
-}
-
-func newCategories(accounts []Account, languages ...phrase.Language) categories {
-	c := categories{{"", true}: otherIncome, {"", false}: otherExpenses}
-	add := func(name string, a Account, refunds bool) {
-		for _, incoming := range []bool{true, false} {
-			key := categoryKey{simplified(name), incoming}
-			if c[key] == "" && (refunds || !a.In("67") || a.In("7") == incoming) {
-				c[key] = a
-			}
-		}
-	}
-	for _, row := range chart {
-		for name := range strings.SplitSeq(row.synonyms, ",") {
-			add(name, Account(row.key[len(nameKeys):]), false)
-		}
-	}
-	for _, a := range accounts {
-		add(string(a), a, true)
-		if isNumber(string(a)) {
-			add(string(a + "000000")[:max(6, len(a))], a, true) // as other programs write it
-		}
-		for _, l := range languages {
-			add(a.Name(l), a, isNumber(string(a)))
-		}
-	}
-	return c
-}
-
-// find takes a number, a number with a name, or a name. An unknown name becomes a kind of other income or expenses.
-func (c categories) find(text string, amount Cents) Account {
-	key, a := categoryKey{simplified(text), amount > 0}, Account(oneLine(text))
-	switch number := a.Number(); {
-	case c[key] != "":
-	case isNumber(string(a)), len(number) > 2 && a.In("67") && a.check() == nil: // but "2022 party" is a name
-		c[key] = a
-	case key.incoming:
-		c[key] = otherIncome + " " + a
-	default:
-		c[key] = otherExpenses + " " + a
-	}
-	return c[key]
-}
 
 // oneLine makes a text of a file fit for an entry.
 func oneLine(text string) string {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -62,7 +61,7 @@ func (b Books) render(r *Report, format Format, language string) (f *File, err e
 		err = r.writeEntries(f)
 	case FEC:
 		f = &File{Name: siren(r.profile.Registration) + "FEC" + digits(r.Last) + ".txt", MediaType: text}
-		r.writeFEC(&f.Buffer, b.s.LanguageOf("fr"))
+		r.writeFEC(&f.Buffer)
 	case Hledger:
 		f = &File{Name: fmt.Sprintf("%d.journal", r.Name), MediaType: text}
 		r.writeHledger(&f.Buffer, l)
@@ -104,56 +103,20 @@ func (r *Report) writeCSV(w io.Writer, l phrase.Language) error {
 }
 
 func (r *Report) writeEntries(w io.Writer) error {
-	rows := [][]string{strings.Fields("number date text who amount debit_account credit_account reverses by documents")}
+	rows := [][]string{strings.Fields("number date text who amount debit_account credit_account reverses by documents " +
+		"attached")}
 	for _, e := range r.Entries {
-		var hashes []string
+		var hashes, attached []string
 		for _, d := range e.Documents {
 			hashes = append(hashes, d.SHA256)
+			attached = append(attached, cmp.Or(oneLine(string(d.Added)+" "+d.By), "?"))
 		}
 		rows = append(rows, []string{
 			e.Number, string(e.Day), e.Text, e.Who, e.Amount.String(), string(e.Debit),
-			string(e.Credit), e.Reverses, e.By, strings.Join(hashes, " "),
+			string(e.Credit), e.Reverses, e.By, strings.Join(hashes, " "), strings.Join(attached, ", "),
 		})
 	}
 	return association.WriteTable(w, rows)
-}
-
-func digits(d Day) string { return strings.ReplaceAll(string(d), "-", "") }
-
-// siren finds the nine digits of a SIREN or a SIRET, but not those of an RNA number, which follow a W.
-func siren(registration string) string {
-	return strings.ReplaceAll(regexp.MustCompile(`\b\d{3} ?\d{3} ?\d{3}`).FindString(registration), " ", "")
-}
-
-// writeFEC writes the "fichier des écritures comptables" (Livre des procédures fiscales, A47 A-1): 18 fields between
-// tabs, in the order of booking, after the balances that were carried forward.
-func (r *Report) writeFEC(w *bytes.Buffer, french phrase.Language) {
-	line := func(fields ...string) { w.WriteString(strings.Join(fields, "\t") + "\r\n") }
-	line(strings.Fields("JournalCode JournalLib EcritureNum EcritureDate CompteNum CompteLib CompAuxNum CompAuxLib " +
-		"PieceRef PieceDate EcritureLib Debit Credit EcritureLet DateLet ValidDate Montantdevise Idevise")...)
-	amount := func(c Cents) string { return strings.Replace(max(c, 0).String(), ".", ",", 1) }
-	post := func(code, journal string, e *Entry, a Account, sum Cents) {
-		number, day := a.Number(), digits(e.Day)
-		number += strings.Repeat("0", max(0, 6-len(number)))
-		text := strings.NewReplacer("|", "/", `"`, "'", ";", ",", "=", " ").Replace(e.Text + " " + e.Who)
-		text = cmp.Or(oneLine(strings.TrimLeft(text, "+-@ ")), e.Number) // it is opened in spreadsheets, too
-		line(code, journal, e.Number, day, number, Account(number).Name(french), "", "", cmp.Or(e.Reverses, e.Number), day,
-			text, amount(sum), amount(-sum), "", "", digits(max(e.Booked, e.Day)), "", "")
-	}
-	carried := &Entry{Number: fmt.Sprint(r.Name, "-0000"), Movement: Movement{Day: r.First, Text: "À nouveau"}}
-	for _, a := range slices.Sorted(maps.Keys(r.carried)) {
-		post("AN", "À nouveau", carried, a, r.carried[a])
-	}
-	for _, e := range r.Entries {
-		code, journal := "OD", "Opérations diverses"
-		if e.opens() {
-			code, journal = "AN", "À nouveau"
-		} else if e.Debit.In("5") || e.Credit.In("5") {
-			code, journal = "TR", "Trésorerie"
-		}
-		post(code, journal, e, e.Debit, e.Amount)
-		post(code, journal, e, e.Credit, -e.Amount)
-	}
 }
 
 // writeHledger writes a journal that stands alone (hledger_journal(5)).

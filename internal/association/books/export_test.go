@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -91,7 +92,7 @@ func TestTheFECHasEighteenFieldsAndEveryEntryBalances(t *testing.T) {
 		sum := w.cents(row[11]) - w.cents(row[12])
 		entries[row[2]] += sum
 		classes[row[4][0]] += sum
-		w.equal(row[2], fmt.Sprintf("2023-%04d", len(entries)-1))
+		w.equal(row[2], fmt.Sprint(len(entries)))
 		w.equal(len(row[3]) == 8 && row[15] >= row[3] && strings.Contains(row[11], ",") && row[5] != "", true)
 	}
 	for _, sum := range entries {
@@ -121,4 +122,38 @@ func TestThePDFShowsTheAnnualAccounts(t *testing.T) {
 			t.Errorf("%q is not in: %s", want, text)
 		}
 	}
+}
+
+// fec gives some fields of each line, counted from 1 as in the law.
+func (w *world) fec(year int, fields ...int) (lines []string) {
+	for line := range strings.Lines(w.export(year, FEC)) {
+		var some []string
+		for _, n := range fields {
+			some = append(some, strings.Split(line, "\t")[n-1])
+		}
+		lines = append(lines, strings.Join(some, " "))
+	}
+	return lines[1:]
+}
+
+func TestTheFECBeginsWithTheOpeningAndItsValidationNeverRunsBackwards(t *testing.T) {
+	w := newWorld(t)
+	next := w.report(0).Last.Add(0, 0, 1)
+	w.books.s.Now = next.Add(0, 1, 0).Time
+	w.book(paid(next.Add(0, 6, 0), 1, "76"))
+	w.book(paid(next, 2, membersDues))
+	w.book(paid(next, 3, Opening))
+	w.equal(w.fec(0, 1, 3, 5, 6), []string{
+		"AN 1 102100 Première situation nette établie", "AN 1 512000 Banques", "TR 2 512000 Banques",
+		"TR 2 756000 Cotisations", "TR 3 512000 Banques", "TR 3 768000 Produits financiers",
+	})
+	w.equal(slices.IsSorted(w.fec(0, 16)), true)
+}
+
+func TestTheFECBringsLastYearsResultInItsOwnAccount(t *testing.T) {
+	w := newWorld(t)
+	w.list("2021-05-01,a,10,gifts\n2022-05-01,b,-3,rent")
+	w.equal(w.fec(2023, 1, 5, 12, 13), []string{
+		"AN 110000 0,00 10,00", "AN 129000 3,00 0,00", "AN 512000 7,00 0,00", "OD 110000 3,00 0,00", "OD 129000 0,00 3,00",
+	})
 }

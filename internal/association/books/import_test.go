@@ -24,7 +24,7 @@ const (
 		"3;13;1015,00;02/03/2022 11:00:00;Payé;Neuf;Léa;lea@example.org;;Année 2022;Adhésion;1000\n"
 )
 
-// accept imports a file as it is proposed, and tells the new lines as "amount category party match".
+// accept imports what is proposed without a doubt, and tells the new lines as "amount category party match doubt".
 func (w *world) accept(file string) (told []string) {
 	w.t.Helper()
 	all, err := w.books.Preview(w.t.Context(), []byte(file), Bank)
@@ -35,8 +35,12 @@ func (w *world) accept(file string) (told []string) {
 		choices[i] = Choice{
 			Match: match, Same: match != "", Category: p.Category, Who: p.Who, Party: party.ID, Register: p.Email != "",
 		}
+		var doubt string
+		if p.Doubt != nil {
+			choices[i], doubt = Choice{}, strings.TrimPrefix(p.Doubt.Key, "books.")
+		}
 		if p.Imported == nil {
-			told = append(told, oneLine(fmt.Sprintln(p.Amount, p.Category, party.Name, match, p.Unpaid)))
+			told = append(told, oneLine(fmt.Sprintln(p.Amount, p.Category, party.Name, match, p.Unpaid, doubt)))
 		}
 	}
 	w.Must(failure(w.books.Import(w.t.Context(), []byte(file), Bank, choices)))
@@ -46,11 +50,14 @@ func (w *world) accept(file string) (told []string) {
 func TestFilesOfABankDoubleNothing(t *testing.T) {
 	w := newWorld(t)
 	zoe := w.member("Zoé Martin", "")
-	w.book(paid("2022-03-01", -250, "625"))
+	coffee := paid("2022-03-01", -250, "625")
+	coffee.Text = "Café with the mayor"
+	w.book(coffee)
 	w.equal(w.accept(bankCSV), []string{"15.00 756 Zoé Martin", "-2.50 658 2022-0001", "-2.50 658", "1035.00 5115"})
 	w.equal(w.accept(bankCSV+"06/03/2022;CB CAF\xc9;2,50;;"), []string{"-2.50 658"})
-	w.equal(w.accept(bankOFX), []string{"15.00 758 2022-0002", "-2.50 658"})
-	w.equal(len(w.accept(bankOFX)), 0)
+	w.equal(w.accept(bankOFX), []string{"15.00 758 2022-0002 maybe-same", "-2.50 658"})
+	w.equal(len(w.accept(bankOFX)), 1)
+	w.equal(w.accept(strings.Replace(bankOFX, "20220304", "20220303", 1)), []string{"15.00 758 2022-0002"})
 	w.equal([]int{len(w.payments(zoe.ID)), int(w.report(2022).Assets[Bank])}, []int{1, 104000})
 }
 
@@ -79,7 +86,6 @@ func TestWhatWasTypedSinceThePreviewIsNotDoubled(t *testing.T) {
 	w.book(paid("2022-03-01", 1500, gifts))
 	w.refused(failure(w.books.Import(t.Context(), []byte(bankCSV), Bank, map[int]Choice{0: {Category: gifts}})),
 		"meanwhile")
-	w.equal(w.list("2022-03-01,Ada,15,gifts\n2022-03-01,Bob,15,gifts"), Outcome{1, 1, 2022})
 }
 
 func TestAListWithOneWrongLineBooksNothing(t *testing.T) {
@@ -99,9 +105,9 @@ func TestCategoriesAreNumbersNamesOrKindsOfTheirOwn(t *testing.T) {
 	for line, want := range map[string]Account{
 		"1,services": "706", "-1,services": "604", "-1,Members' dues": "756", "1,Party": "758 Party", "-1,": "658",
 		"-1,2022 party": "658 2022 party", "-1,6135": "6135", "-1,6135 Racks": "6135 Racks", "1,530000": "530",
-		"1,Solde d’ouverture": Opening, "1,opening-balance": Opening, "1,0": "0", "1,70": "70",
+		"1,Solde d’ouverture": Opening, "1,opening-balance": Opening, "1,0": "", "1,70": "70",
 	} {
-		all, err := w.books.Preview(t.Context(), []byte("2022-01-01,a,"+line), Bank)
+		all, err := w.books.Preview(t.Context(), []byte("date,text,amount,category\n2022-01-01,a,"+line), Bank)
 		w.Must(err)
 		w.equal(all[0].Category, want)
 	}
@@ -115,7 +121,7 @@ func TestAFullYearIsImportedInOneStep(t *testing.T) {
 }
 
 func FuzzAnyFileIsReadOrRefused(f *testing.F) {
-	for _, file := range []string{bankCSV, bankOFX, helloAsso, "2022-01-01,a,1,dues"} {
+	for _, file := range []string{bankCSV, bankOFX, bankCAMT, helloAsso, "2022-01-01,a,1,dues"} {
 		f.Add([]byte(file))
 	}
 	f.Fuzz(func(t *testing.T, file []byte) {

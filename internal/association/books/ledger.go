@@ -131,14 +131,32 @@ func (l *ledger) entries(ctx context.Context, y *Year) ([]*Entry, error) {
 	if len(y.entries) == y.Count {
 		return y.entries, nil
 	}
-	err := association.Each(ctx, l.Step, fmt.Sprint(pageKeys, y.Name, "/"), func(_ string, p *page) error {
-		y.entries = append(y.entries, p.Entries...)
-		return nil
-	})
-	if err == nil && len(y.entries) != y.Count { // if another node has just booked, the step is repeated
-		err = fmt.Errorf("%w: the year %d has %d of %d entries", store.ErrCorrupt, y.Name, len(y.entries), y.Count)
+	all := make([]*Entry, 0, y.Count)
+	if err := l.visit(ctx, y, func(e *Entry) { all = append(all, e) }); err != nil {
+		return nil, err
 	}
-	return y.entries, err
+	y.entries = all
+	return all, nil
+}
+
+// visit shows the entries of a year without keeping them in memory. They must not be changed.
+func (l *ledger) visit(ctx context.Context, y *Year, f func(*Entry)) error {
+	count := 0
+	visitPage := func(_ string, p *page) error {
+		for _, e := range p.Entries {
+			f(e)
+		}
+		count += len(p.Entries)
+		return nil
+	}
+	if len(y.entries) == y.Count {
+		return visitPage("", &page{y.entries})
+	}
+	err := association.Each(ctx, l.Step, fmt.Sprint(pageKeys, y.Name, "/"), visitPage)
+	if err == nil && count != y.Count { // if another node has just booked, the step is repeated
+		err = fmt.Errorf("%w: the year %d has %d of %d entries", store.ErrCorrupt, y.Name, count, y.Count)
+	}
+	return err
 }
 
 // position is where the entry with a number would be.
@@ -183,7 +201,7 @@ func (l *ledger) checkOpen(d Day) error {
 	return nil
 }
 
-func (l *ledger) checkClosable(y *Year) error {
+func (l *ledger) checkClosable(ctx context.Context, y *Year) error {
 	used := l.used()
 	switch {
 	case y.Closed != nil:
@@ -198,20 +216,11 @@ func (l *ledger) checkClosable(y *Year) error {
 			return association.Refuse(phrase.New("books.earlier", strconv.Itoa(name)))
 		}
 	}
-	if warning := l.warning(); warning != nil {
+	warning, err := l.warning(ctx, y.Name)
+	if warning != nil {
 		return association.Refuse(*warning)
 	}
-	return nil
-}
-
-// warning tells of money that is counted twice, as it is when earlier years are entered afterwards.
-func (l *ledger) warning() *phrase.Phrase {
-	for _, name := range l.used() {
-		if l.years[name].Openings > 0 && len(l.carried(name)) > 0 {
-			return new(phrase.New("books.opened-twice", strconv.Itoa(name)))
-		}
-	}
-	return nil
+	return err
 }
 
 // add is the one way into the books. After an error the step must fail.
@@ -265,8 +274,8 @@ func (l *ledger) add(ctx context.Context, e *Entry) error {
 // attach adds the documents that an entry does not have yet.
 func (l *ledger) attach(e *Entry, documents ...association.Document) error {
 	for _, d := range documents {
-		if !slices.ContainsFunc(e.Documents, func(has association.Document) bool { return has.SHA256 == d.SHA256 }) {
-			e.Documents = append(e.Documents, d)
+		if !slices.ContainsFunc(e.Documents, func(has Attachment) bool { return has.SHA256 == d.SHA256 }) {
+			e.Documents = append(e.Documents, Attachment{d, l.by, l.Today})
 			l.touch(e)
 		}
 	}
@@ -294,6 +303,14 @@ func (l *ledger) carried(year int) map[Account]Cents {
 	}
 	maps.DeleteFunc(balances, func(_ Account, sum Cents) bool { return sum == 0 })
 	return balances
+}
+
+// balance is that of an account after all entries.
+func (l *ledger) balance(a Account) (sum Cents) {
+	for _, y := range l.years {
+		sum += y.Sums[a]
+	}
+	return sum
 }
 
 func (l *ledger) accounts() (all []Account) {

@@ -55,18 +55,24 @@ func (b Books) Report(ctx context.Context, year int) (r *Report, err error) {
 func (l *ledger) report(ctx context.Context, year int) (*Report, error) {
 	y := l.year(year)
 	entries, err := l.entries(ctx, y)
+	if err != nil {
+		return nil, err
+	}
+	warning, err := l.warning(ctx, y.Name)
 	years := append(l.used(), y.Name, l.year(0).Name)
 	slices.Sort(years)
 	return &Report{
-		Year: y, Figures: l.figures(y), Entries: entries, Years: slices.Compact(years), Warning: l.warning(),
+		Year: y, Figures: l.figures(y), Entries: entries, Years: slices.Compact(years), Warning: warning,
 		before: l.figures(l.year(y.Name - 1)), carried: l.carried(y.Name), profile: l.Settings.Profile,
 	}, err
 }
 
 func (l *ledger) figures(y *Year) Figures {
 	f := Figures{Income: Amounts{}, Expenses: Amounts{}, Assets: Amounts{}, Liabilities: Amounts{}}
-	f.Opening = y.OpeningMoney
 	balances := l.carried(y.Name)
+	if len(balances) == 0 {
+		f.Opening = y.OpeningMoney
+	}
 	for a, sum := range y.Sums {
 		balances[a] += sum
 	}

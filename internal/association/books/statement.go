@@ -15,6 +15,9 @@ import (
 // FileMax is the size of the largest file that is imported, in bytes.
 const FileMax = 700 << 10
 
+// MemoryPerByte is about what an import needs for each byte of its file, if the lines are short.
+const MemoryPerByte = 32
+
 // origin is a kind of file. It is stored in Entry.Sources.
 type origin string
 
@@ -23,7 +26,11 @@ const (
 	fromBank      origin = "csv"
 	fromOFX       origin = "ofx"
 	fromHelloAsso origin = "helloasso"
+	fromCAMT      origin = "camt"
 )
+
+// prefix begins the sources of a file about an account.
+func (o origin) prefix(a Account) string { return string(o) + "/" + string(a) }
 
 // Line is a payment as a file tells it.
 type Line struct {
@@ -32,17 +39,32 @@ type Line struct {
 	Amount     Cents // negative: money went out
 	Text       string
 	Who, Email string
-	// Unpaid is the state of a payment that was refused, refunded or is still to come.
+	// Unpaid is the state of a payment that was refused, refunded, made another way or is still to come.
 	Unpaid string
 
 	category  string
 	reference string // by which the bank knows it
+	whole     Cents  // of the payment, if this is one of its two parts
 }
+
+func (l *Line) wording() wording { return wordingOf(l.Text + " " + l.Who) }
 
 // statement is a file that was read.
 type statement struct {
-	origin origin
-	lines  []Line
+	origin  origin
+	lines   []Line
+	account string // as the bank calls it
+	signed  bool   // some amount has a plus or a minus
+	// unattended: nobody looks at the lines before they are booked.
+	unattended bool
+}
+
+// isAbout refuses the second account in a file.
+func (s *statement) isAbout(account string) error {
+	if s.account = cmp.Or(s.account, account); account != "" && account != s.account {
+		return association.Refuse(phrase.New("books.accounts"))
+	}
+	return nil
 }
 
 // atLine says where in a file something was refused.
@@ -55,9 +77,12 @@ func readStatement(file []byte) (s *statement, err error) {
 		return nil, association.Refuse(phrase.New("affairs.file-size", phrase.Bytes(FileMax)))
 	}
 	text := association.TextOf(file)
-	if start := strings.TrimSpace(text); strings.HasPrefix(start, "OFXHEADER") || strings.HasPrefix(start, "<") {
+	switch start := strings.TrimSpace(text); {
+	case strings.HasPrefix(start, "<") && strings.Contains(text, "BkToCstmrStmt>"):
+		s, err = readCAMT(text)
+	case strings.HasPrefix(start, "<") || strings.HasPrefix(start, "OFXHEADER"):
 		s, err = readOFX(text)
-	} else {
+	default:
 		s, err = readCSV(file)
 	}
 	if err != nil {
@@ -73,7 +98,10 @@ func readStatement(file []byte) (s *statement, err error) {
 
 // readOFX reads the STMTTRN aggregates of OFX 1, whose values need no end tags, and of OFX 2, which is XML.
 func readOFX(text string) (*statement, error) {
-	if strings.Count(text, "<BANKTRANLIST>") != 1 || !strings.Contains(text, "</BANKTRANLIST>") {
+	if strings.Count(text, "<BANKTRANLIST>") > 1 {
+		return nil, association.Refuse(phrase.New("books.accounts"))
+	}
+	if !strings.Contains(text, "</BANKTRANLIST>") {
 		return nil, association.Refuse(phrase.New("books.format"))
 	}
 	parts := strings.Split(text, "<STMTTRN>")
@@ -86,12 +114,7 @@ func readOFX(text string) (*statement, error) {
 			rest, _, _ = strings.Cut(strings.TrimPrefix(rest, "<![CDATA["), "<")
 			return oneLine(html.UnescapeString(strings.TrimSuffix(rest, "]]>")))
 		}
-		// Amounts have no marks between thousands, and any number of zeros at both ends.
-		whole, decimals, _ := strings.Cut(strings.Replace(value("TRNAMT"), ",", ".", 1), ".")
-		if sign := strings.TrimRight(whole, "0123456789"); whole+decimals != "" {
-			whole = sign + "0" + strings.TrimLeft(whole[len(sign):], "0")
-		}
-		amount, err := association.ParseCents(whole + "." + cmp.Or(strings.TrimRight(decimals, "0"), "0"))
+		amount, err := parseDecimal(value("TRNAMT"))
 		day, failure := parseDay(fmt.Sprintf("%.8s", value("DTPOSTED")))
 		if err = cmp.Or(failure, err); err != nil {
 			return nil, atLine(number, err)
@@ -104,10 +127,22 @@ func readOFX(text string) (*statement, error) {
 	return s, nil
 }
 
+// parseDecimal reads an amount without marks between thousands, and with any number of zeros at both ends.
+func parseDecimal(text string) (Cents, error) {
+	whole, decimals, _ := strings.Cut(strings.Replace(text, ",", ".", 1), ".")
+	if sign := strings.TrimRight(whole, "0123456789"); whole+decimals != "" {
+		whole = sign + "0" + strings.TrimLeft(whole[len(sign):], "0")
+	}
+	return association.ParseCents(whole + "." + cmp.Or(strings.TrimRight(decimals, "0"), "0"))
+}
+
 // parseDay drops a time of day. The month never comes first.
 func parseDay(text string) (Day, error) {
 	if i := strings.IndexAny(text, " T"); i >= len("1/1/22") {
 		text = text[:i]
+	}
+	if day, err := association.ParseDay(text); err == nil {
+		return day, nil
 	}
 	for _, layout := range []string{"20060102", "2006/01/02", "02-01-2006", "02/01/06", "02.01.06"} {
 		if t, err := time.Parse(layout, text); err == nil {
@@ -120,15 +155,17 @@ func parseDay(text string) (Day, error) {
 // What headers call the columns, simplified, the best name first.
 const (
 	dayNames = "date du paiement,date,date operation,date d operation,date de l operation,date de comptabilisation," +
-		"date comptable,dateop,booking date,transaction date,buchungstag,day,date de valeur"
+		"date comptable,dateop,booking date,transaction date,buchungstag,day,date de valeur,date de l operation local"
 	textNames = "text,texte,libelle,libelle operation,libelle de l operation,label,description,campagne," +
 		"verwendungszweck,nature de l operation,details,memo,reference"
-	amountNames   = "amount,montant,montant total,montant de l operation,betrag"
+	amountNames   = "amount,montant,montant total,montant de l operation,montant operation,montant total ttc,betrag"
 	debitNames    = "debit,paid out"
 	creditNames   = "credit,paid in"
 	categoryNames = "category,categorie"
 	whoNames      = "who,raison sociale,payee,counterparty,tiers,beneficiaire"
 )
+
+const unpaidStates = "en cours,en attente,refuse,rejete,annule,pending,processing,declined,reverted"
 
 // header has the simplified names of the columns.
 type header []string
@@ -153,31 +190,40 @@ func findHeader(rows []association.Row) (header, []association.Row) {
 		}
 		var h header
 		for _, cell := range row.Cells[:min(len(row.Cells), columnsMax)] {
-			h = append(h, strings.TrimSuffix(strings.TrimSuffix(simplified(cell), " euros"), " eur"))
+			name := simplified(cell)
+			for _, unit := range []string{" euros", " euro", " eur", " en"} {
+				name = strings.TrimSuffix(name, unit)
+			}
+			h = append(h, name)
 		}
 		if h.has(dayNames) && h.has(textNames) && (h.has(amountNames) || h.has(debitNames) && h.has(creditNames)) {
 			return h, rows[i+1:]
 		}
 	}
-	if len(rows) == 0 || len(rows[0].Cells) < 3 {
+	if len(rows) == 0 || len(rows[0].Cells) < 3 || !strings.ContainsAny(rows[0].Cells[0], "0123456789") {
 		return nil, nil
 	}
 	return header{"date", "text", "amount", "category"}[:min(len(rows[0].Cells), 4)], rows
 }
 
 func readCSV(file []byte) (*statement, error) {
-	rows, err := association.ReadTable(file)
+	table, err := association.ReadTable(file)
 	if err != nil {
 		return nil, err
 	}
-	h, rows := findHeader(rows)
-	s := &statement{origin: fromBank}
+	h, rows := findHeader(table)
+	s := &statement{origin: fromBank, lines: make([]Line, 0, len(rows))}
+	isClear := func(r association.Row) bool { // unlike "15,70", which may be an amount
+		return len(r.Cells) != 4 || strings.ContainsAny(r.Cells[2], ".,") || !isNumber(r.Cells[3]) || len(r.Cells[3]) > 2
+	}
 	switch {
 	case h == nil || h.has("debit account"): // our own export, whose amounts have no sign
 		return nil, association.Refuse(phrase.New("books.format"))
+	case len(rows) == len(table) && !slices.ContainsFunc(rows, isClear):
+		return nil, rows[0].Blame(association.Refuse(phrase.New("books.cents", rows[0].Cells[3])))
 	case h.has("statut du paiement"):
 		s.origin = fromHelloAsso
-	case h.has(categoryNames) && len(h) <= 5: // the categories that banks guess are for households
+	case h.has(categoryNames) && h.has(amountNames) && len(h) <= 5: // the categories that banks guess are for households
 		s.origin = fromList
 	}
 	for _, row := range rows {
@@ -211,18 +257,39 @@ func (s *statement) addRow(h header, number int, cells []string) (err error) {
 		debit := cents(cmp.Or(cell(debitNames), "0")) // some banks give it a sign
 		l.Amount = cents(cmp.Or(cell(creditNames), "0")) - max(debit, -debit)
 	}
+	if among(simplified(cell("sens,direction,type")), "d,debit,out,expense,depense") &&
+		!strings.HasPrefix(cell(amountNames), "+") {
+		l.Amount = min(l.Amount, -l.Amount)
+	}
+	s.signed = s.signed || l.Amount < 0 || strings.HasPrefix(cell(amountNames), "+")
 	if s.origin == fromList {
 		l.category = cell(categoryNames)
+	}
+	if s.origin == fromBank {
+		// Stored sources were made without the columns that follow.
+		l.reference = simplified(l.Text + " " + l.Who)
+		if detail := cell("detail de l ecriture"); strings.HasPrefix(detail, l.Text) {
+			l.Text = detail
+		} else {
+			l.Text = oneLine(l.Text + " " + detail)
+		}
+		l.Who = cmp.Or(l.Who, cell("nom de la contrepartie"))
+		l.reference = cmp.Or(cell("identifiant de transaction"), l.reference)
+		if state := cell("statut,status,state"); among(simplified(state), unpaidStates) {
+			l.Unpaid = state
+		}
+		err = cmp.Or(err, s.isAbout(cell("accountnum,iban du compte")))
 	}
 	if s.origin == fromHelloAsso {
 		l.Who = cmp.Or(l.Who, oneLine(cell("prenom payeur")+" "+cell("nom payeur")))
 		l.Email, l.reference, l.category = cell("email payeur"), cell("reference paiement"), cell("type de campagne")
-		if state := cell("statut du paiement"); !(header{simplified(state)}).has("paye,autorise,valide") {
+		if state := cell("statut du paiement"); !among(simplified(state), "paye,autorise,valide") {
 			l.Unpaid = cmp.Or(state, "?")
 		}
 		gift := l
 		gift.Amount, gift.category = cents(cmp.Or(cell("don supplementaire"), "0")), string(gifts)
 		if gift.Amount > 0 && gift.Amount <= l.Amount {
+			l.whole, gift.whole = l.Amount, l.Amount
 			l.Amount -= gift.Amount
 			s.lines = append(s.lines, l, gift)
 			return err

@@ -1,0 +1,88 @@
+package books
+
+import (
+	"cmp"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"grange/internal/association"
+	"grange/internal/phrase"
+)
+
+// camtEntry is the element Ntry of camt.053 (ISO 20022). Later versions have the state and the names one level deeper.
+type camtEntry struct {
+	Amount    string `xml:"Amt"`
+	Direction string `xml:"CdtDbtInd"`
+	State     struct {
+		Text string `xml:",chardata"`
+		Code string `xml:"Cd"`
+	} `xml:"Sts"`
+	Day       string `xml:"BookgDt>Dt"`
+	Time      string `xml:"BookgDt>DtTm"`
+	Reference string `xml:"AcctSvcrRef"`
+	Text      string `xml:"AddtlNtryInf"`
+	Details   []struct {
+		Texts []string  `xml:"RmtInf>Ustrd"`
+		From  camtParty `xml:"RltdPties>Dbtr"`
+		To    camtParty `xml:"RltdPties>Cdtr"`
+	} `xml:"NtryDtls>TxDtls"`
+}
+
+type camtParty struct {
+	Name   string `xml:"Nm"`
+	Deeper string `xml:"Pty>Nm"`
+}
+
+// readCAMT reads what the bank has booked. A batch of payments is one line, as it is on paper.
+func readCAMT(text string) (*statement, error) {
+	s, d := &statement{origin: fromCAMT}, xml.NewDecoder(strings.NewReader(text))
+	d.CharsetReader = func(_ string, decoded io.Reader) (io.Reader, error) { return decoded, nil }
+	for {
+		token, err := d.Token()
+		if errors.Is(err, io.EOF) {
+			return s, nil
+		}
+		number, _ := d.InputPos()
+		switch start, _ := token.(xml.StartElement); start.Name.Local {
+		case "Acct":
+			var account struct {
+				IBAN  string `xml:"Id>IBAN"`
+				Other string `xml:"Id>Othr>Id"`
+			}
+			if err = d.DecodeElement(&account, &start); err == nil {
+				err = s.isAbout(account.IBAN + account.Other)
+			}
+		case "Ntry":
+			var e camtEntry
+			if err = d.DecodeElement(&e, &start); err == nil && oneLine(e.State.Text+e.State.Code) == "BOOK" {
+				err = s.addCAMT(number, &e)
+			}
+		}
+		if _, refused := errors.AsType[*association.RefusedError](err); refused {
+			return nil, atLine(number, err)
+		} else if err != nil {
+			return nil, association.Refuse(phrase.New("books.format"))
+		}
+	}
+}
+
+func (s *statement) addCAMT(number int, e *camtEntry) error {
+	day, err := parseDay(fmt.Sprintf("%.10s", oneLine(e.Day+e.Time)))
+	amount, failure := parseDecimal(oneLine(e.Amount))
+	if oneLine(e.Direction) == "DBIT" {
+		amount = -amount
+	}
+	l := Line{Number: number, Day: day, Amount: amount, Text: oneLine(e.Text), reference: e.Reference}
+	if len(e.Details) == 1 {
+		who := e.Details[0].From
+		if amount < 0 {
+			who = e.Details[0].To
+		}
+		l.Text, l.Who = oneLine(e.Text+" "+strings.Join(e.Details[0].Texts, " ")), oneLine(who.Name+who.Deeper)
+	}
+	s.lines = append(s.lines, l)
+	return cmp.Or(err, failure)
+}
