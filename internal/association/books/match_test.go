@@ -179,3 +179,12 @@ func TestABillThatWasOwedIsProposedUntilItIsPaid(t *testing.T) {
 	w.equal(w.accept(bankHeader+"2023-05-01,PRLV ENERCOOP,-5"), []string{"-5.00 658"})
 	w.equal(strings.Contains(w.notes("2023-06-01,Gandi,-7,domains"), "its category is 401"), true)
 }
+
+func TestAFormerReferenceStillNamesItsParty(t *testing.T) {
+	ada := &association.Party{ID: "AAAAAAA2", FormerIDs: []string{"AAAAAAA3"}}
+	for _, text := range []string{"VIR AAAAAAA3", "VIR AAAAAAA2 AAAAAAA3"} {
+		if got, _ := newPayers([]*association.Party{ada}).find(&Line{Text: text}); got != ada {
+			t.Errorf("%s: got %v", text, got)
+		}
+	}
+}

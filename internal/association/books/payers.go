@@ -70,7 +70,10 @@ func newPayers(parties []*association.Party) payers {
 	all := payers{map[string][]payer{}, map[string][]payer{}, map[string][]payer{}}
 	for _, party := range parties {
 		p := payer{party, wordingOf(party.Name)}
-		all.byID[strings.ToLower(p.ID)] = []payer{p}
+		for _, id := range append([]string{p.ID}, p.FormerIDs...) {
+			id = strings.ToLower(id)
+			all.byID[id] = append(all.byID[id], p)
+		}
 		if email := strings.ToLower(p.Email); email != "" && !IsApplicant(party) {
 			all.byEmail[email] = append(all.byEmail[email], p)
 		}
@@ -108,6 +111,7 @@ func (all payers) find(l *Line) (_ *association.Party, doubt *phrase.Phrase) {
 	if len(byName) == 1 {
 		doubt = nil
 	}
+	byID = slices.CompactFunc(byID, func(a, b payer) bool { return a.Party == b.Party })
 	for _, found := range [][]payer{byID, all.byEmail[strings.ToLower(l.Email)]} {
 		if len(found) != 1 {
 			continue
