@@ -103,12 +103,12 @@ func FuzzTablesComeBackAsWritten(f *testing.F) {
 }
 
 func TestAHumanAdmitsAndZeroIsAPrice(t *testing.T) {
-	b, ctx, id := newBarn(t), t.Context(), association.NewID()
+	b, ctx := newBarn(t), t.Context()
 	ada, _ := b.Login("ada")
-	for range 2 {
-		b.Must(b.Affairs.Apply(ctx, ada, id, association.Contact{Name: "Ada"}, member, 0))
-	}
-	b.refused(b.Affairs.Apply(ctx, ada, association.NewID(), association.Contact{Name: "A."}, member, 0), "already")
+	id := b.apply(ada, association.Contact{Name: "Ada"})
+	b.is(id, b.apply(ada, association.Contact{Name: "Ada"}))
+	_, err := b.Affairs.Apply(ctx, ada, association.Contact{Name: "A."}, member, 0)
+	b.refused(err, "already")
 	b.Must(b.Affairs.Pledge(ctx, ada, id, member, 0))
 	b.is("false", b.party(id).Is(member, "2040-03-10"))
 	b.Must(b.Affairs.Answer(ctx, b.secretary, id, member, true))
@@ -199,8 +199,8 @@ func TestASpreadsheetIsImportedOnceAndWhollyOrNotAtAll(t *testing.T) {
 	b, ctx := newBarn(t), t.Context()
 	ada, _ := b.Login("ada")
 	eve, _ := b.Login("eve")
-	b.Must(b.Affairs.Apply(ctx, ada, association.NewID(), association.Contact{Name: "ada"}, member, 500))
-	b.Must(b.Affairs.Apply(ctx, eve, association.NewID(), association.Contact{Name: "Zoé N7"}, member, 0))
+	b.apply(ada, association.Contact{Name: "ada"})
+	b.apply(eve, association.Contact{Name: "Zoé N7"})
 	var file strings.Builder
 	file.WriteString("Pr\xe9nom;Nom;Statut;Depuis;Identifiant;Personnes\r\nAda;King;membre;01/02/2020;ada\r\n")
 	file.WriteString("Ada;King;usager;01/02/2019;ada\r\n;=cmd|x;usager;2021-01-01;ada;12\r\n")

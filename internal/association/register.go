@@ -321,20 +321,25 @@ func (s *Service) own(ctx context.Context, by *people.Person, id string, f func(
 	})
 }
 
-// Apply has a person ask for a status, for herself or an organisation, under an id from NewID. It may be repeated.
+// Apply has a person ask for a status, for herself or an organisation, and gives the id of that party. It may be
+// repeated. She does not choose the id: a word that stands in the transfers of others would make them look like hers.
 func (s *Service) Apply(
-	ctx context.Context, by *people.Person, id string, c Contact, status Status, amount Cents,
-) error {
-	return s.paced(ctx, by, func(t *Step) error {
-		if _, err := t.Party(ctx, id); !errors.Is(err, ErrNotFound) || !isID(id) {
-			return err
-		}
-		if hers, err := t.partiesOf(ctx, by.ID); err != nil || len(hers) >= ownMax {
+	ctx context.Context, by *people.Person, c Contact, status Status, amount Cents,
+) (id string, err error) {
+	err = s.paced(ctx, by, func(t *Step) error {
+		hers, err := t.partiesOf(ctx, by.ID)
+		p := &Party{ID: NewID(), Person: by.ID, Contact: c}
+		if i := slices.IndexFunc(hers, func(p *Party) bool { return p.Name == c.Name && p.People == c.People }); i >= 0 {
+			p = hers[i]
+		} else if err != nil || len(hers) >= ownMax {
 			return cmp.Or(err, Refuse(phrase.New("affairs.too-many")))
 		}
-		p := &Party{ID: id, Person: by.ID, Contact: c}
+		if id = p.ID; p.stays(status) {
+			return nil
+		}
 		return cmp.Or(t.pledge(p, status, amount), t.save(ctx, p))
 	})
+	return id, err
 }
 
 // Pledge has a person say what a party of hers will pay. Who has the status and says 0 has renewed it.

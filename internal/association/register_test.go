@@ -34,8 +34,8 @@ func (b *barn) takeBack(party, payment string) {
 }
 
 func (b *barn) apply(p *people.Person, c association.Contact) string {
-	party := association.NewID()
-	b.Must(b.Affairs.Apply(b.t.Context(), p, party, c, member, 1500))
+	party, err := b.Affairs.Apply(b.t.Context(), p, c, member, 1500)
+	b.Must(err)
 	return party
 }
 

@@ -72,8 +72,7 @@ func showMembership(c *call, a *affairs) error {
 	return c.show("membership", struct {
 		Parties  []*association.Party
 		Statuses []association.Status
-		NewID    string
-	}{hers, association.Statuses, association.NewID()})
+	}{hers, association.Statuses})
 }
 
 func pledge(c *call, a *affairs) (err error) {
@@ -86,7 +85,7 @@ func pledge(c *call, a *affairs) (err error) {
 	switch {
 	case err != nil:
 	case c.field("party") == "":
-		err = a.service.Apply(c.ctx, c.person(), c.field("new"), who, status, amount)
+		_, err = a.service.Apply(c.ctx, c.person(), who, status, amount)
 	default:
 		err = a.service.Pledge(c.ctx, c.person(), c.field("party"), status, amount)
 	}

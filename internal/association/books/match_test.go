@@ -36,11 +36,14 @@ func TestAnApplicantCannotClaimThePaymentsOfOthers(t *testing.T) {
 	w := newWorld(t)
 	w.member("Zoé Martin", "")
 	eve, _ := w.Login("eve")
-	for id, name := range map[string]string{"AAAAAAA2": "Vir Sepa", "AAAAAAA3": "Zoé Martin", "SOUTIENS": "Eve Ltd"} {
-		w.Must(w.Affairs.Apply(t.Context(), eve, id, association.Contact{Name: name, People: 1}, association.Member, 100))
+	var id string
+	for _, name := range []string{"Vir Sepa", "Zoé Martin", "Eve Ltd"} {
+		var err error
+		id, err = w.Affairs.Apply(t.Context(), eve, association.Contact{Name: name, People: 1}, association.Member, 100)
+		w.Must(err)
 	}
 	w.equal(w.accept(bankHeader+"2022-01-01,VIR SEPA AL ROY,1\n2022-01-02,VIR SEPA ZOE MARTIN,2\n"+
-		"2022-01-03,SOUTIENS AL ROY,3\n2022-01-04,EVE LTD,4\n2022-01-05,EVE LTD SOUTIENS,5"),
+		"2022-01-03,"+id+" AL ROY,3\n2022-01-04,EVE LTD,4\n2022-01-05,EVE LTD "+id+",5"),
 		[]string{
 			"1.00 758", "2.00 756 Zoé Martin", "3.00 758 maybe-payer", "4.00 758 maybe-payer",
 			"5.00 756 Eve Ltd admits",

@@ -85,8 +85,8 @@ func newPayers(parties []*association.Party) payers {
 }
 
 // find goes by the reference, else by the address, else by the whole name. It never picks one of two. Who has a login
-// can choose her reference and her address, so these count only with a part of her name. A party that is merely
-// possible is named in the doubt.
+// can choose her address, and pass her reference on, so these count only with a part of her name. A party that is
+// merely possible is named in the doubt.
 func (all payers) find(l *Line) (_ *association.Party, doubt *phrase.Phrase) {
 	said, who := l.wording(), wordingOf(l.Who)
 	maybe := func(p payer) { doubt = new(phrase.New("books.maybe-payer", p.Name, p.ID)) }
