@@ -67,6 +67,8 @@ type Entry struct {
 	// Pays is the category of the dues or the gift that its party has owed until this payment.
 	Pays      Account      `json:"pays,omitempty"`
 	Documents []Attachment `json:"documents,omitempty"`
+	// NoOpening marks an entry against the funds that is a contribution or a correction in the course of a year.
+	NoOpening bool `json:"no_opening,omitempty"`
 	// Sources are fingerprints of the form and of the lines of files that it stands for. None of them is booked again.
 	Sources []string `json:"sources,omitempty"`
 }
@@ -251,7 +253,7 @@ func (l *ledger) reverse(ctx context.Context, number string) error {
 	if e.Reverses != "" {
 		return association.Refuse(phrase.New("books.reversal"))
 	}
-	opposite := &Entry{Movement: e.Movement, Reverses: e.Number}
+	opposite := &Entry{Movement: e.Movement, Reverses: e.Number, NoOpening: e.NoOpening}
 	opposite.Amount = -e.Amount
 	if l.checkOpen(e.Day) != nil {
 		opposite.Day = l.Today

@@ -24,7 +24,7 @@ const (
 
 func saysOpening(simple string) bool {
 	for one := range strings.SplitSeq(openingPhrases, ",") {
-		if strings.Contains(simple, one) {
+		if strings.Contains(" "+simple, " "+one) {
 			return true
 		}
 	}
@@ -120,7 +120,7 @@ func (p *Proposal) categorise(l *ledger, s *statement, named categories) {
 	switch p.Category = said; {
 	case said.isEarlier():
 	case saysOpening(word), named[categoryKey{word, true}] == Opening && !isNumber(word),
-		saysOpening(text) && (said.isOwn() || said.under("10") || said.under("12")),
+		saysOpening(text) && p.Amount > 0 && (said.isOwn() || said.under("10") || said.under("12")),
 		among(word, vagueNames) && p.Amount > 0 && p.Day == l.yearOf(p.Day).First:
 		p.Category = Opening
 	case among(word, sumNames), strings.HasPrefix(word, "solde au "):
@@ -131,6 +131,8 @@ func (p *Proposal) categorise(l *ledger, s *statement, named categories) {
 		p.refuse(phrase.New("books.vague", p.Text))
 	case said == "":
 		p.refuse(phrase.New("books.category", fmt.Sprintf("%.30s", p.category)))
+	case p.account != Bank && among(simplified(p.category), "bank,banque"):
+		p.refuse(phrase.New("books.bank-or-fees"))
 	case p.Amount < 0:
 	case p.account != Online && s.origin != fromHelloAsso && said.In("7") &&
 		slices.Contains(words(p.Text+" "+p.Who), "helloasso"): // it was income when HelloAsso took it

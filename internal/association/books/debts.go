@@ -1,6 +1,7 @@
 package books
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -44,9 +45,14 @@ func (l *ledger) debts(ctx context.Context) (open []*debt, _ error) {
 	return open, nil
 }
 
-// settle sets it off against opposite ones, and tells which: one of the same amount, or else the oldest of its party.
+// settle sets it off against opposite ones, and tells which: first those of its name, then of its amount.
 func (d *debt) settle(open []*debt) (settled []*debt) {
+	named := func(o *debt) bool {
+		return (o.Party == d.Party || o.Party == "" || d.Party == "") && (o.who.within(d.who) || o.who.within(d.text))
+	}
 	for _, fits := range []func(*debt) bool{
+		func(o *debt) bool { return o.left == -d.left && named(o) },
+		func(o *debt) bool { return o.Party == "" && d.Party == "" && named(o) },
 		func(o *debt) bool { return o.left == -d.left && o.Party == d.Party && o.Who == d.Who },
 		func(o *debt) bool { return o.left == -d.left && o.Party == d.Party },
 		func(o *debt) bool { return o.Party == d.Party && d.Party != "" },
@@ -117,6 +123,36 @@ func matchDebts(lines []*Proposal, open []*debt, from origin) {
 				p.Category = d.account
 			} else if p.Category != d.account {
 				p.doubt(phrase.New("books.maybe-owed", d.Number, d.account.Number()))
+			}
+		}
+	}
+	doubtInstalments(lines, open)
+}
+
+// doubtInstalments finds the lines with the name of a debt that no line pays in full.
+func doubtInstalments(lines []*Proposal, open []*debt) {
+	paid, byWord := map[*Entry]bool{}, map[string][]*debt{}
+	for _, p := range lines {
+		paid[p.Debt] = true
+	}
+	for _, d := range open {
+		if word := cmp.Or(d.Party, cmp.Or(d.who.telling...)); word != "" && !paid[d.Entry] {
+			byWord[word] = append(byWord[word], d)
+		}
+	}
+	for _, p := range lines {
+		if len(byWord) == 0 || !p.isNew() || p.Match != nil || p.Debt != nil || !p.Category.In("67") {
+			continue
+		}
+		said := p.wording()
+		for _, word := range append([]string{cmp.Or(p.Party, &association.Party{}).ID}, said.telling...) {
+			i := slices.IndexFunc(byWord[word], func(d *debt) bool {
+				return d.left < 0 == (p.Amount < 0) && d.account != p.account && d.Day <= p.Day &&
+					p.likeness(said, d.candidate) == sameName
+			})
+			if i >= 0 {
+				p.doubt(phrase.New("books.maybe-owed", byWord[word][i].Number, byWord[word][i].account.Number()))
+				break
 			}
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"slices"
 	"strings"
 
 	"grange/internal/association"
@@ -275,9 +274,10 @@ func (b Books) propose(ctx context.Context, l *ledger, s *statement, account Acc
 		all = append(all, p)
 	}
 	recognise(all, s.origin, prefix, entries)
-	match(all, slices.DeleteFunc(entries, func(e *Entry) bool {
-		return !e.Stands() || e.MovedBy != "" || e.Debit == Opening || e.Credit == Opening || e.isFrom(prefix+":")
-	}), s.unattended)
+	match(all, unconfirmed(entries, prefix, account), s.unattended)
+	if s.origin == fromList {
+		doubtEdited(all, entries, prefix)
+	}
 	matchDebts(all, debts, s.origin)
 	for _, p := range all {
 		if p.isNew() && p.Match == nil && p.Category == "" {

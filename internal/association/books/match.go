@@ -11,6 +11,9 @@ import (
 // A payment reaches the bank up to daysLate after the day that was typed, as a cheque does, or daysEarly before it.
 const daysLate, daysEarly = 45, 10
 
+// weekend is by how many days two files can differ about one payment.
+const weekend = 3
+
 func (e *Entry) isFrom(prefix string) bool {
 	return slices.ContainsFunc(e.Sources, func(source string) bool { return strings.HasPrefix(source, prefix) })
 }
@@ -88,6 +91,71 @@ func take[T any](all []*T, fits func(*T) bool) (found *T, rest []*T) {
 	return found, slices.Delete(all, i, i+1)
 }
 
+// unconfirmed are the entries that a line of a file may still be about. One that was typed in the place of a reversed
+// line of such a file, to correct it, has had its line.
+func unconfirmed(entries []*Entry, prefix string, account Account) []*Entry {
+	type payment struct {
+		day     Day
+		amount  Cents
+		in, out bool
+	}
+	paymentOf := func(e *Entry) payment { return payment{e.Day, e.Amount, e.Debit == account, e.Credit == account} }
+	reversed := map[payment]int{}
+	for _, e := range entries {
+		if e.ReversedBy != "" && e.Moves == "" && e.isFrom(prefix+":") {
+			reversed[paymentOf(e)]++
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(entries), func(e *Entry) bool {
+		if !e.Stands() || e.MovedBy != "" || e.Debit == Opening || e.Credit == Opening || e.isFrom(prefix+":") {
+			return true
+		}
+		corrects := reversed[paymentOf(e)] > 0 && prefix != fromList.prefix(account)
+		if corrects {
+			reversed[paymentOf(e)]--
+		}
+		return corrects
+	})
+}
+
+// doubtEdited finds the new lines of a list that look like a line of an earlier list which this one lacks, with the
+// amount, the day or a word corrected.
+func doubtEdited(lines []*Proposal, entries []*Entry, prefix string) {
+	type key struct {
+		day    Day
+		amount Cents
+		text   string
+	}
+	present, lacking := map[*Entry]bool{}, map[key][]*Entry{}
+	for _, p := range lines {
+		present[p.Imported] = true
+	}
+	for _, e := range entries {
+		if e.Stands() && e.isFrom(prefix+":") && !present[e] {
+			for _, k := range []key{{e.Day, e.Amount, ""}, {e.Day, 0, e.Text}} {
+				lacking[k] = append(lacking[k], e)
+			}
+		}
+	}
+	for _, p := range lines {
+		if len(lacking) == 0 || !p.isNew() || p.Match != nil {
+			continue
+		}
+		keys, said := []key{{p.Day, 0, p.Text}}, p.wording()
+		for days := -weekend; days <= weekend; days++ {
+			keys = append(keys, key{p.Day.Add(0, 0, days), max(p.Amount, -p.Amount), ""})
+		}
+		for _, k := range keys {
+			const comparedMax = 20 // more of one day and amount are another list, and no corrections
+			for _, e := range lacking[k][:min(comparedMax, len(lacking[k]))] {
+				if p.Doubt == nil && p.likeness(said, candidateOf(e)) == sameName {
+					p.doubt(phrase.New("books.maybe-edited", e.Number))
+				}
+			}
+		}
+	}
+}
+
 // candidate is an entry that lines are compared with.
 type candidate struct {
 	*Entry
@@ -113,6 +181,8 @@ func (p *Proposal) likeness(said wording, c *candidate) likeness {
 		return unlike
 	case known, c.Party == "" && c.who.within(said): // who is in the register was looked for with more care
 		return sameName
+	case len(c.who.telling) > 0 && !c.who.overlaps(said): // whatever it was for, the line does not name her
+		return sameAmount
 	case (c.Who == "" || p.Who == "" && p.Amount < 0) &&
 		(c.text.within(said) || said.within(c.text) || slices.Equal(c.text.all, said.all)):
 		return sameName
@@ -124,7 +194,6 @@ func (p *Proposal) likeness(said wording, c *candidate) likeness {
 
 // couldBe tells how much speaks for an entry of the same amount, so many days earlier, being this payment.
 func (p *Proposal) couldBe(said wording, c *candidate, delay int64) likeness {
-	const weekend = 3 // days by which two files of a bank can differ
 	account, category := c.sides(p.Amount)
 	confirmed := slices.ContainsFunc([]origin{fromBank, fromOFX, fromCAMT, fromHelloAsso}, func(o origin) bool {
 		return c.isFrom(o.prefix(account) + ":")
@@ -198,7 +267,10 @@ func match(lines []*Proposal, entries []*Entry, unattended bool) {
 	always := func(*Proposal, *Entry) bool { return true }
 	if unattended {
 		pair(delays[:1], sameName, true, func(p *Proposal, e *Entry) bool { return p.agrees(e) && !p.moves(e) })
+		transfer := func(p *Proposal, e *Entry) bool { return p.Category.In("5") && p.agrees(e) && !p.moves(e) }
+		pair(delays[:1+2*weekend], related, true, transfer) // it is in the lists of both accounts
 		pair(delays, sameName, false, always)
+		pair(delays, related, false, transfer)
 		pair(delays[:1], sameAmount, false, always)
 		return
 	}

@@ -191,3 +191,48 @@ func TestAFormerReferenceStillNamesItsParty(t *testing.T) {
 		}
 	}
 }
+
+func TestAnExpenseIsNotTakenForThatOfAnotherPersonOrMonth(t *testing.T) {
+	w := newWorld(t)
+	d := paid("2022-03-01", -5000, "625")
+	d.Text, d.Who = "Remboursement train", "Alice Roy"
+	w.book(d)
+	w.equal(w.accept(bankHeader+"2022-03-01,PRLV OVH,-20\n2022-03-20,VIR REMBOURSEMENT BOB PETIT,-50"),
+		[]string{"-20.00 658", "-50.00 658 2022-0001 maybe-same"})
+	w.Must(w.books.Reverse(t.Context(), "2022-0002"))
+	d = paid("2022-03-01", -2000, "626")
+	d.Who = "OVH"
+	w.book(d)
+	w.equal(w.accept(bankHeader+"2022-04-01,PRLV OVH,-20"), []string{"-20.00 658"})
+}
+
+func TestACorrectedListNamesTheEntriesThatItDoubles(t *testing.T) {
+	w := newWorld(t)
+	w.list("2022-03-14,Ada,15,dues\n2022-04-02,Two disks,-189.90,6063\n2022-05-01,Train,-30,travel")
+	notes := w.notes("2022-03-14,Ada Lovelace,15,dues\n2022-03-14,Bob,15,dues\n2022-04-03,Two disks,-189.90,6063\n" +
+		"2022-05-01,Train,-31,travel")
+	w.equal(strings.Count(notes, "a corrected form"), 3)
+}
+
+func TestATransferInTheListsOfBothAccountsIsBookedOnce(t *testing.T) {
+	w := newWorld(t)
+	w.list("2022-01-01,Bank,600,opening\n2022-03-01,To savings,-500,savings")
+	w.refused(failure(w.books.ImportList(t.Context(), []byte("2022-03-02,In,500,bank"), "5122")), "write 512")
+	w.Must(failure(w.books.ImportList(t.Context(), []byte("2022-03-02,In,500,512"), "5122")))
+	w.equal(w.report(2022).Assets, Amounts{Bank: 10000, "5122": 50000})
+}
+
+func TestAnInstalmentPaysTheDebtOfItsNameAndIsNotCountedAgain(t *testing.T) {
+	w := newWorld(t)
+	for _, m := range []Movement{
+		{Who: "Gandi", Amount: 7000, Debit: "606", Credit: Payable},
+		{Who: "Enercoop", Amount: 50000, Debit: "606", Credit: Payable},
+		{Who: "Enercoop", Amount: 25000, Debit: Payable, Credit: "530"},
+		{Party: w.member("Ada Byron", "").ID, Amount: 3000, Debit: Receivable, Credit: membersDues},
+	} {
+		m.Day, m.Text = "2022-12-31", "Bill"
+		w.book(Draft{Movement: m})
+	}
+	w.equal(w.accept(bankHeader+"2023-03-01,PRLV GANDI,-70\n2023-03-05,PRLV ENERCOOP,-100\n2023-03-10,ADA BYRON,15"),
+		[]string{"-70.00 401", "-100.00 658 maybe-owed", "15.00 756 Ada Byron maybe-owed"})
+}

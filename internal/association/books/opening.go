@@ -10,17 +10,17 @@ import (
 
 // opens tells whether it has the accounts of an entry that states what was there before the books began. Only the first
 // year begins with such entries. Later years begin with what is carried, and there they are movements like any other.
-func (m *Movement) opens() bool {
-	return (m.Debit.isEarlier() || m.Credit.isEarlier()) && m.Into("1") != 0 || m.Debit == Opening && m.Credit.under("16")
+func (e *Entry) opens() bool {
+	return !e.NoOpening && (e.Debit.isEarlier() || e.Credit.isEarlier()) && e.Into("1") != 0 ||
+		e.Debit == Opening && e.Credit.under("16")
 }
 
 func (a Account) isEarlier() bool { return a == Opening || a == "102" || a.under("11") }
 
-// opened is the account whose balance it claims to state, and that balance; "": none. An entry that was typed against
-// the funds in the course of a year is a contribution or a correction.
-func (e *Entry) opened(y *Year) (Account, Cents) {
+// opened is the account whose balance it claims to state, and that balance; "": none.
+func (e *Entry) opened() (Account, Cents) {
 	switch {
-	case !e.opens(), e.Debit != Opening && e.Credit != Opening && e.Day != y.First && e.isFrom("form:"):
+	case !e.opens():
 		return "", 0
 	case e.Credit.isEarlier():
 		return e.Debit, e.Amount
@@ -33,7 +33,7 @@ func (e *Entry) opened(y *Year) (Account, Cents) {
 func (l *ledger) openings(ctx context.Context, y *Year) (standing []*Entry, carried map[Account]Cents, err error) {
 	carried = l.carried(y.Name)
 	err = l.visit(ctx, y, func(e *Entry) {
-		a, _ := e.opened(y)
+		a, _ := e.opened()
 		if year, _ := position(e.Reverses); e.Reverses != "" && year != y.Name {
 			delete(carried, a)
 		} else if a != "" && e.Stands() {
@@ -43,14 +43,43 @@ func (l *ledger) openings(ctx context.Context, y *Year) (standing []*Entry, carr
 	return standing, carried, err
 }
 
+// balanceBefore is what an account had when a day began, and whether its year had changed that. The reversal of an
+// earlier year's opening balance counts whatever its day.
+func (l *ledger) balanceBefore(ctx context.Context, a Account, d Day) (has Cents, changed bool, err error) {
+	y := l.yearOf(d)
+	carried := l.carried(y.Name)[a]
+	has = carried
+	err = l.visit(ctx, y, func(e *Entry) {
+		switch year, _ := position(e.Reverses); {
+		case e.Day >= d && (e.Reverses == "" || year == y.Name || !e.opens()):
+		case e.Debit == a:
+			has += e.Amount
+		case e.Credit == a:
+			has -= e.Amount
+		}
+	})
+	return has, has != carried, err
+}
+
 // checkOpening refuses a new entry that opens an account a second time, and tells the balance that it has begun with.
 // parts are entries that make up one opening balance together with it. Claims and equipment are opened piece by piece.
+// A file that begins in the course of a year must begin with what the books have then. It also sets NoOpening.
 func (l *ledger) checkOpening(ctx context.Context, e *Entry, parts []*Entry) (has Cents, _ error) {
 	y := l.yearOf(e.Day)
-	account, _ := e.opened(y)
+	account, _ := e.opened()
 	if account == "" {
 		return 0, nil
 	}
+	has, used, err := l.balanceBefore(ctx, account, e.Day)
+	typed, against := e.isFrom("form:"), func(a Account) bool { return e.Debit == a || e.Credit == a }
+	if e.NoOpening = !against(Opening) && e.Day != y.First && (typed || used && against("102")); e.NoOpening ||
+		err != nil {
+		return 0, err
+	}
+	if used && !typed && account.In("5") {
+		return has, association.Refuse(phrase.New("books.opening-late", has.String()))
+	}
+	has = 0
 	standing, carried, err := l.openings(ctx, y)
 	if err != nil {
 		return 0, err
@@ -59,7 +88,7 @@ func (l *ledger) checkOpening(ctx context.Context, e *Entry, parts []*Entry) (ha
 		return has, association.Refuse(phrase.New("books.opening-differs", has.String()))
 	}
 	for _, other := range standing {
-		if a, amount := other.opened(y); a == account && a.In("5") && !slices.Contains(parts, other) {
+		if a, amount := other.opened(); a == account && a.In("5") && !slices.Contains(parts, other) {
 			has, err = has+amount, association.Refuse(phrase.New("books.opened", other.Number))
 		}
 	}
@@ -78,7 +107,7 @@ func (l *ledger) warning(ctx context.Context, upTo int) (found *phrase.Phrase, _
 			return nil, err
 		}
 		for _, e := range standing {
-			if a, _ := e.opened(y); carried[a] != 0 {
+			if a, _ := e.opened(); carried[a] != 0 {
 				found = new(phrase.New("books.opened-twice", e.Number))
 			}
 		}

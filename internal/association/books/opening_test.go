@@ -71,3 +71,23 @@ func TestALineThatCanMeanTwoThingsIsRefusedWithWhatToChange(t *testing.T) {
 	w.list("date,text,amount,category,type\n2022-12-31,Disks,3,Servers,expense")
 	w.equal(w.report(2022).Result, Cents(1200))
 }
+
+func TestAListThatBeginsLaterBeginsWithWhatTheBooksHave(t *testing.T) {
+	w := newWorld(t)
+	w.list("2022-01-01,Bank,0,opening\n2022-01-14,Town,1000,grant")
+	w.equal(w.list("2022-12-31,Bank,1000,opening").Known, 1)
+	w.listRefused("2022-12-31,Bank,1001,opening", "have 1000.00")
+	w.list("2022-01-01,Bank,100,opening")
+	w.Must(errors.Join(w.books.Close(t.Context(), 2022), w.books.Reverse(t.Context(), "2022-0002")))
+	w.listRefused(string(w.report(0).First)+",Bank,1110,opening", "have 1000.00")
+}
+
+func TestNeitherAContributionNorAPizzaOpensTheYear(t *testing.T) {
+	w := newWorld(t)
+	w.list("2022-09-10,Pizza nouveaux membres,-45,Repas")
+	w.list("2022-01-01,Bank,1000,opening\n2022-06-01,Apport,1000,102")
+	w.book(paid("2022-07-01", 30000, "102"))
+	w.Must(w.books.Reverse(t.Context(), "2022-0003"))
+	r := w.report(2022)
+	w.equal(fmt.Sprint(r.Opening, r.Result, r.Closing), "1000.00 -45.00 1255.00")
+}
