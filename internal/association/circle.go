@@ -123,7 +123,7 @@ func (s *Service) AddNote(ctx context.Context, by *people.Person, group string, 
 			bytes += cmp.Or(one.Document, &Document{}).Size
 		}
 		switch err = cmp.Or(err, CheckTexts(2000, n.Text)); {
-		case !by.Belongs(group) || !isID(n.ID):
+		case !by.Belongs(group) || !IsID(n.ID):
 			return ErrDenied
 		case n.Text == "" || n.Day == "":
 			return Refuse(phrase.New("affairs.name"))

@@ -227,7 +227,7 @@ func (s *Service) Save(ctx context.Context, by people.Actor, said *Party, versio
 	return s.keep(ctx, by, func(t *Step) error {
 		p, err := t.Party(ctx, said.ID)
 		switch {
-		case errors.Is(err, ErrNotFound) && isID(said.ID):
+		case errors.Is(err, ErrNotFound) && IsID(said.ID):
 			p = &Party{ID: said.ID}
 		case err != nil:
 			return err
@@ -244,7 +244,8 @@ func (s *Service) Save(ctx context.Context, by people.Actor, said *Party, versio
 	})
 }
 
-func isID(text string) bool {
+// IsID tells whether a text is like those of NewID.
+func IsID(text string) bool {
 	return len(text) == 8 && strings.Trim(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == ""
 }
 

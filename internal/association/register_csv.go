@@ -146,7 +146,7 @@ func (m *importer) find(said *Party) (*Party, error) {
 	possible := 0
 	for _, p := range m.byName[phrase.Fold(said.Name)] {
 		is, mayBe := likeness(said, p)
-		if !mayBe || isID(said.ID) && m.references[p.ID] { // then the file tells them apart
+		if !mayBe || IsID(said.ID) && m.references[p.ID] { // then the file tells them apart
 			continue
 		}
 		if possible++; is {
@@ -158,7 +158,7 @@ func (m *importer) find(said *Party) (*Party, error) {
 		her = nil
 	}
 	switch {
-	case isID(said.ID):
+	case IsID(said.ID):
 	case her != nil && (said.Name == "" || slices.Contains(same, her)):
 		return her, nil
 	case her != nil && !her.isNothing() && (len(same) != 1 || same[0].People == 0):
@@ -207,7 +207,7 @@ func (t *Step) importRow(ctx context.Context, m *importer, cells map[string]stri
 	if err != nil {
 		return err
 	}
-	if !isID(said.ID) {
+	if !IsID(said.ID) {
 		said.ID = NewID()
 	}
 	if m.repeats(p, cells) {

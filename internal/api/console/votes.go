@@ -192,19 +192,14 @@ func (p *votePage) Bars(place tally.Place) (bars []gradeBar) {
 	return bars
 }
 
-func showVote(c *call, v *voting) (err error) {
-	if v.Sitting, err = v.votes.Sitting(c.ctx, c.person(), v.ref.Sitting); err != nil {
+func showVote(c *call, v *voting) error {
+	poll, err := v.votes.Poll(c.ctx, c.person(), v.ref)
+	if err != nil {
 		return err
 	}
-	p := &votePage{voting: v, Vote: v.Sitting.Vote(v.ref.Vote)}
-	papers, err := v.votes.Papers(c.ctx, c.person(), v.ref)
-	if err != nil || p.Vote == nil {
-		return cmp.Or(err, errNoPage)
-	}
-	if p.Deputies, err = v.votes.Deputies(c.ctx, c.person(), v.ref); err != nil {
-		return err
-	}
-	for _, paper := range papers {
+	v.Sitting = poll.Sitting
+	p := &votePage{voting: v, Vote: poll.Vote, Deputies: poll.Deputies}
+	for _, paper := range poll.Papers {
 		if paper.Cast {
 			p.Cast = append(p.Cast, paper)
 		} else if paper.Right != "" && p.Vote.TakesBallots(v.Today) {

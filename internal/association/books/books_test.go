@@ -115,7 +115,8 @@ func TestARealAssemblysYearEndsWithItsPublishedFigures(t *testing.T) {
 	w.equal([]int{len(r.Income), len(r.Expenses)}, []int{3, 6})
 
 	// The next year opens by itself, also if its file says again with what.
-	w.equal(w.list("2023-01-01,Bank,15230.91,opening\n2023-02-01,Disk,-30.91,SERVERS"), Outcome{Booked: 1, Known: 1, Year: 2023})
+	w.equal(w.list("2023-01-01,Bank,15230.91,opening\n2023-02-01,Disk,-30.91,SERVERS"),
+		Outcome{Booked: 1, Known: 1, Year: 2023})
 	w.equal(w.report(2023).Figures, Figures{
 		Opening: 1523091, Closing: 1520000, Result: -3091, Income: Amounts{}, Expenses: Amounts{"658 Servers": 3091},
 		Assets: Amounts{Bank: 1520000}, Liabilities: Amounts{Opening: 5312270, deficits: -3789179},

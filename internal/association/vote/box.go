@@ -66,7 +66,7 @@ func (q *queue) take(wanted func(*casting) bool) (taken []*casting) {
 // Cast adds the ballot of a voter, and gives the code by which it is found among the published ones. The first ballot
 // for a voter counts. The code of a secret one is stored only inside it.
 func (s Service) Cast(ctx context.Context, by *people.Person, r Ref, voter string, marks tally.Marks) (string, error) {
-	if !isID(r.Sitting) {
+	if !association.IsID(r.Sitting) {
 		return "", association.ErrNotFound
 	}
 	hers := &casting{Ref: r, by: by, voter: voter, code: rand.Text()[:codeLength], marks: marks}
@@ -94,11 +94,18 @@ func (s Service) castAll(ctx context.Context, sitting string, all []*casting) {
 		if err != nil {
 			return err
 		}
+		changed := map[string]bool{}
 		for _, c := range all {
 			m.Reader = c.by
 			if m.Presides, c.err = s.Presides(c.by, m.Circle); c.err == nil {
 				c.err = step{t, m}.cast(ctx, c)
 			}
+			if c.err == nil {
+				changed[c.Vote] = true
+			}
+		}
+		for id := range changed {
+			step{t, m}.saveVote(m.Vote(id))
 		}
 		return nil
 	})
@@ -106,7 +113,7 @@ func (s Service) castAll(ctx context.Context, sitting string, all []*casting) {
 
 var errBrokenOff = errors.New("vote: storing the ballots broke off")
 
-// cast changes nothing if it fails.
+// cast changes nothing if it fails. The caller saves the vote.
 func (t step) cast(ctx context.Context, c *casting) error {
 	v, voter := t.Vote(c.Vote), t.Voter(c.voter)
 	if v == nil {
@@ -145,7 +152,6 @@ func (t step) cast(ctx context.Context, c *casting) error {
 	}
 	association.Put(t.Step, v.ballotKey(voter.ID), e)
 	v.Cast++
-	t.saveVote(v)
 	return nil
 }
 

@@ -159,15 +159,6 @@ func (t step) deputies(ctx context.Context, v *Vote) (all []*Deputy, err error) 
 	return all, err
 }
 
-// Deputies are those of a vote so far.
-func (s Service) Deputies(ctx context.Context, by *people.Person, r Ref) (all []*Deputy, err error) {
-	err = s.view(ctx, by, r.Sitting, onVote(r, func(t step, v *Vote) (err error) {
-		all, err = t.deputies(ctx, v)
-		return err
-	}))
-	return all, err
-}
-
 // set writes to a map that a record may not have yet.
 func set[T any](m *map[string]T, key string, value T) {
 	if *m == nil {

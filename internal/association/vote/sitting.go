@@ -301,7 +301,7 @@ func (s Service) read(ctx context.Context, t *association.Step, by *people.Perso
 type stepper func(context.Context, string, func(*association.Step) error) error
 
 func (s Service) within(ctx context.Context, run stepper, by *people.Person, id string, f func(step) error) error {
-	if !isID(id) {
+	if !association.IsID(id) {
 		return association.ErrNotFound
 	}
 	return run(ctx, partitions+id, func(t *association.Step) error {
@@ -320,11 +320,6 @@ func (s Service) view(ctx context.Context, by *people.Person, id string, f func(
 
 func (s Service) change(ctx context.Context, by *people.Person, id string, f func(step) error) error {
 	return s.within(ctx, s.Affairs.Change, by, id, f)
-}
-
-// isID tells whether a text is like those of association.NewID.
-func isID(text string) bool {
-	return len(text) == 8 && strings.Trim(text, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ") == ""
 }
 
 // Sitting reads one.
@@ -365,7 +360,7 @@ var ErrFormUsed = refuse("vote.form-used")
 func (s Service) create(
 	ctx context.Context, by *people.Person, m *Sitting, same func(*Sitting) bool, fill func(step) error,
 ) error {
-	if presides, err := s.Presides(by, m.Circle); !presides || !isID(m.ID) {
+	if presides, err := s.Presides(by, m.Circle); !presides || !association.IsID(m.ID) {
 		return cmp.Or(err, association.ErrDenied)
 	}
 	write := func(t *association.Step) error {

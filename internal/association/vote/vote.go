@@ -143,7 +143,7 @@ func (s Service) addVote(t step, q Question) error {
 	switch {
 	case err != nil:
 		return err
-	case !isID(q.ID) || len(t.Votes) >= votesMax:
+	case !association.IsID(q.ID) || len(t.Votes) >= votesMax:
 		return refuse("affairs.too-many")
 	case q.Check() != nil || len(q.Candidates) > candidatesMax || len(q.Grades) > gradesMax ||
 		q.Seats > len(q.Candidates):
@@ -189,29 +189,45 @@ type Paper struct {
 	By   string
 }
 
-// Papers lists those of a person, her own first.
-func (s Service) Papers(ctx context.Context, by *people.Person, r Ref) (all []Paper, err error) {
-	err = s.view(ctx, by, r.Sitting, onVote(r, func(t step, v *Vote) error {
-		var own, others []Paper
-		for _, voter := range t.Roll {
-			p := Paper{Voter: voter, Right: t.right(v, voter)}
-			if voter.Person != by.ID && (p.Right == "" || v.State != Open) {
-				continue
-			}
-			e, err := association.Get[envelope](ctx, t.Step, v.ballotKey(voter.ID))
-			if err == nil {
-				p.Cast, p.By = true, e.ByName
-			} else if !errors.Is(err, association.ErrNotFound) {
-				return err
-			}
-			if voter.Person == by.ID {
-				own = append(own, p)
-			} else {
-				others = append(others, p)
-			}
+// Poll is a vote as one person finds it.
+type Poll struct {
+	Sitting *Sitting
+	Vote    *Vote
+	// Papers are hers, her own first.
+	Papers   []Paper
+	Deputies []*Deputy
+}
+
+// Poll reads one.
+func (s Service) Poll(ctx context.Context, by *people.Person, r Ref) (p Poll, err error) {
+	err = s.view(ctx, by, r.Sitting, onVote(r, func(t step, v *Vote) (err error) {
+		p.Sitting, p.Vote = t.Sitting, v
+		if p.Papers, err = t.papers(ctx, v); err == nil {
+			p.Deputies, err = t.deputies(ctx, v)
 		}
-		all = slices.Concat(own, others)
-		return nil
+		return err
 	}))
-	return all, err
+	return p, err
+}
+
+func (t step) papers(ctx context.Context, v *Vote) ([]Paper, error) {
+	var own, others []Paper
+	for _, voter := range t.Roll {
+		p := Paper{Voter: voter, Right: t.right(v, voter)}
+		if voter.Person != t.Reader.ID && (p.Right == "" || v.State != Open) {
+			continue
+		}
+		e, err := association.Get[envelope](ctx, t.Step, v.ballotKey(voter.ID))
+		if err == nil {
+			p.Cast, p.By = true, e.ByName
+		} else if !errors.Is(err, association.ErrNotFound) {
+			return nil, err
+		}
+		if voter.Person == t.Reader.ID {
+			own = append(own, p)
+		} else {
+			others = append(others, p)
+		}
+	}
+	return slices.Concat(own, others), nil
 }
