@@ -43,8 +43,10 @@ type Host struct {
 	incoming incoming
 	stopped  chan struct{} // closed when the loop has ended
 
-	mu struct {
+	adding sync.Mutex // held by AddGroup
+	mu     struct {
 		sync.RWMutex
+		// groups has a replica for as long as anything may be written for it: until its data is destroyed.
 		groups map[id.Group]*replica
 	}
 	loop *loop
@@ -92,6 +94,11 @@ func (r *replica) err() error {
 	return nil
 }
 
+// errRemoved answers the calls of a replica that its group has let go.
+func (r *replica) errRemoved() error {
+	return fmt.Errorf("%w: %s: the replica was removed", ErrUnknownGroup, r.id)
+}
+
 // NewHost makes a host without groups. Nothing happens before Run.
 func NewHost(o Options) *Host {
 	var boot [8]byte
@@ -115,6 +122,16 @@ func NewHost(o Options) *Host {
 // holds must be opened (see StoredGroups): a replica that was removed while the node was away has to hear of it, and
 // others may still count with it. ErrLeaving says that such a one is in the way of a new replica, until Events.Removed.
 func (h *Host) AddGroup(c GroupConfig) error {
+	h.adding.Lock()
+	defer h.adding.Unlock()
+	// The store is not read while another replica writes there: it would show parts of two states.
+	switch other := h.held(c.ID); {
+	case other == nil:
+	case other.left.Load():
+		return fmt.Errorf("add group %s: %w", c.ID, ErrLeaving)
+	default:
+		return fmt.Errorf("add group %s: %w", c.ID, core.ErrExists)
+	}
 	if err := h.ensureStored(c); err != nil {
 		return fmt.Errorf("add group %s: %w", c.ID, err)
 	}
@@ -124,13 +141,6 @@ func (h *Host) AddGroup(c GroupConfig) error {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	switch other := h.mu.groups[c.ID]; {
-	case other == nil:
-	case other.left.Load():
-		return fmt.Errorf("add group %s: %w", c.ID, ErrLeaving)
-	default:
-		return fmt.Errorf("add group %s: %w", c.ID, core.ErrExists)
-	}
 	h.mu.groups[c.ID] = r
 	if !h.inbox.push(event{kind: groupAdded, replica: r}) {
 		return ErrStopped
@@ -197,10 +207,23 @@ func (h *Host) firstRecords(w kv.Writer, c GroupConfig) error {
 	return core.Bootstrap(h.opt.Store, w, c.ID, self, voters, learners, members)
 }
 
-func (h *Host) group(g id.Group) (*replica, error) {
+// held is the replica of a group in whatever state, or nil.
+func (h *Host) held(g id.Group) *replica {
 	h.mu.RLock()
-	r := h.mu.groups[g]
-	h.mu.RUnlock()
+	defer h.mu.RUnlock()
+	return h.mu.groups[g]
+}
+
+// destroyed makes room for the next replica of a group, when the data of the last is gone.
+func (h *Host) destroyed(g id.Group) {
+	h.mu.Lock()
+	delete(h.mu.groups, g)
+	h.mu.Unlock()
+	h.opt.Events.Removed(g)
+}
+
+func (h *Host) group(g id.Group) (*replica, error) {
+	r := h.held(g)
 	if r == nil || r.left.Load() {
 		return nil, fmt.Errorf("%w: %s", ErrUnknownGroup, g)
 	}
@@ -209,9 +232,7 @@ func (h *Host) group(g id.Group) (*replica, error) {
 
 // receiver is the replica of a group that takes snapshots.
 func (h *Host) receiver(g id.Group) (*replica, error) {
-	h.mu.RLock()
-	r := h.mu.groups[g]
-	h.mu.RUnlock()
+	r := h.held(g)
 	if r != nil && r.follows.Load() {
 		return r, r.err()
 	}
@@ -385,9 +406,7 @@ func (h *Host) Groups() []id.Group {
 
 // Has tells whether this node has a replica of the group. It is cheap.
 func (h *Host) Has(g id.Group) bool {
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	r := h.mu.groups[g]
+	r := h.held(g)
 	return r != nil && !r.left.Load()
 }
 

@@ -249,9 +249,10 @@ func (l *loop) clocksDisagree() bool {
 	return gap.Abs() > clockTrustedFor
 }
 
-// guard runs one call of a group's core. A failure or a panic sets the group aside.
+// guard runs one call of a group's core. A failure or a panic sets the group aside. The core of a replica that was
+// removed is not called: the data that it would read is gone.
 func (l *loop) guard(r *replica, call func() error) {
-	if r.failed.Load() != nil {
+	if r.failed.Load() != nil || l.groups[r.id] != r {
 		return
 	}
 	defer func() {
@@ -285,8 +286,8 @@ func (l *loop) quarantine(r *replica, err error) {
 func (l *loop) beginAnew(old *replica, why error) {
 	l.h.opt.Events.SnapshotRefused(old.id, why)
 	l.arrivalsEnd(old, why)
-	if old.failed.Load() != nil {
-		return // set aside before
+	if old.failed.Load() != nil || l.groups[old.id] != old {
+		return // set aside or removed before
 	}
 	fresh, err := l.h.load(old.id, old.machine)
 	if err != nil {
@@ -372,6 +373,10 @@ func (l *loop) handleCall(ev *event) {
 	r := ev.replica
 	if err := r.err(); err != nil {
 		ev.waiter.answer(core.Done{Err: err})
+		return
+	}
+	if l.groups[r.id] != r {
+		ev.waiter.answer(core.Done{Err: r.errRemoved()})
 		return
 	}
 	l.guard(r, func() error {
@@ -523,7 +528,6 @@ func (l *loop) effects(r *replica, out core.Effects) {
 
 // remove destroys the data of a replica that the group has let go. Its tombstone keeps the number from coming back.
 func (l *loop) remove(r *replica) {
-	h := l.h
 	delete(l.groups, r.id)
 	for i, other := range l.order {
 		if other == r {
@@ -531,12 +535,11 @@ func (l *loop) remove(r *replica) {
 			break
 		}
 	}
-	h.mu.Lock()
-	delete(h.mu.groups, r.id)
-	h.mu.Unlock()
+	r.left.Store(true)
+	r.follows.Store(false)
 	l.imagesLost(r)
-	l.failWaiters(r, fmt.Errorf("%w: %s: the replica was removed", ErrUnknownGroup, r.id))
-	h.appends.push(appendWork{replica: r})
+	l.failWaiters(r, r.errRemoved())
+	l.h.appends.push(appendWork{replica: r})
 }
 
 func (l *loop) enqueue(to destination, p core.Parcel) {

@@ -61,7 +61,7 @@ func (h *Host) commitRound(works []appendWork, scratch []byte) (_ []byte, err er
 			return scratch, err
 		}
 	}
-	works = slices.DeleteFunc(works, func(w appendWork) bool { return w.replica.superseded })
+	works = slices.DeleteFunc(works, func(w appendWork) bool { return w.replica.superseded && w.append != nil })
 	b := h.opt.Store.NewWriteBatch()
 	defer func() { err = errors.Join(err, b.Close()) }()
 	sync := false
@@ -89,7 +89,7 @@ func (h *Host) commitRound(works []appendWork, scratch []byte) (_ []byte, err er
 	done := make([]event, 0, len(works))
 	for _, w := range works {
 		if w.append == nil {
-			h.opt.Events.Removed(w.replica.id)
+			h.destroyed(w.replica.id)
 			continue
 		}
 		done = append(done, event{kind: appended, replica: w.replica, append: w.append})
