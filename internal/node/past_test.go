@@ -69,6 +69,18 @@ func TestOneOfTwoNodesIsRestoredFromAnOldCopyOfItsDisk(t *testing.T) {
 	b.wants(t, "/first/later", "they decide again")
 }
 
+// A leader counts the silence from when it steps down, and so is the last to be sure.
+func TestRecoveryRightAfterTheLossWaitsUntilTheNodeIsSure(t *testing.T) {
+	t.Parallel()
+	a, b, c := startThree(t, t.TempDir())
+	a.healthy(t)
+	must(t, errors.Join(b.stop(), c.stop()))
+	time.Sleep(3 * time.Second) // longer than a lease
+	if r, err := a.api.Recovery(t.Context()); err != nil || len(r.Lost) != 2 {
+		t.Errorf("got %+v, %v, want that two nodes are lost", r, err)
+	}
+}
+
 func TestTheNodesThatAreLeftGoOnWhenMostAreLostForGood(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

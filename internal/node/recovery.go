@@ -40,6 +40,8 @@ const (
 	recoveryTimeout = 10 * time.Second
 	// silentMin is for how long no leader must have been heard before anybody takes part in a recovery.
 	silentMin = 10 * time.Second
+	// sureWithin is how long a node waits to be sure whether there is a majority.
+	sureWithin = 2 * silentMin
 	// recoveryStop is how long requests in flight may take when the node starts again for a recovery.
 	recoveryStop = 2 * time.Second
 )
@@ -173,20 +175,43 @@ func (n *node) recoverCatalog(ctx context.Context, r storedRecovery) error {
 	return n.members.Refresh()
 }
 
+// surveyWhenSure is survey for a node that may have lost its majority, or started, only seconds ago. It waits until the
+// catalog has answered, or no leader was heard for silentMin.
+func (n *node) surveyWhenSure(ctx context.Context) (cluster.Survivor, error) {
+	tick := time.NewTicker(raftgroup.DefaultTick)
+	defer tick.Stop()
+	for end := time.Now().Add(sureWithin); time.Now().Before(end) && n.doubtsMajority(ctx); {
+		<-tick.C
+	}
+	return n.survey(ctx)
+}
+
+// doubtsMajority tells whether the catalog does not answer, though a leader was heard lately. That one may be this
+// node: a leader needs up to two election timeouts to see that it is alone.
+func (n *node) doubtsMajority(ctx context.Context) bool {
+	status, err := n.groups.Status(ctx, id.SystemGroup)
+	if err != nil || silence(status) >= silentMin {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	return n.groups.Barrier(ctx, id.SystemGroup) != nil
+}
+
 // survey tells what this node could go on from. It is refused while there is a majority.
 func (n *node) survey(ctx context.Context) (s cluster.Survivor, err error) {
 	s.Node, s.UpTo = n.dir.node, n.upToDate.until().UTC().Truncate(time.Second)
 	for _, g := range n.groups.Groups() {
 		status, err := n.groups.Status(ctx, g)
-		if err != nil {
-			continue // set aside: it is nothing to go on from
+		if errors.Is(err, raftgroup.ErrQuarantined) || errors.Is(err, raftgroup.ErrUnknownGroup) {
+			continue // set aside or removed: it is nothing to go on from
 		}
-		silent := silence(status)
-		if g == id.SystemGroup {
-			if silent < silentMin {
-				return s, fmt.Errorf("node %s hears of a leader, or did less than %d seconds ago: nothing is to be recovered",
-					s.Node.Short(), int(silentMin.Seconds()))
-			}
+		if err != nil {
+			return s, err
+		}
+		if g == id.SystemGroup && silence(status) < silentMin {
+			return s, fmt.Errorf("node %s hears of a leader, or did less than %d seconds ago: nothing is to be recovered",
+				s.Node.Short(), int(silentMin.Seconds()))
 		}
 		if status.Applied > 0 {
 			s.Replicas = append(s.Replicas, cluster.StoredReplica{
@@ -202,7 +227,7 @@ func (n *node) survey(ctx context.Context) (s cluster.Survivor, err error) {
 func (n *node) recoveryHandlers() map[string]transport.Handler {
 	return map[string]transport.Handler{
 		methodSurvey: func(ctx context.Context, _ id.Node, _ []byte) ([]byte, error) {
-			s, err := n.survey(ctx)
+			s, err := n.surveyWhenSure(ctx)
 			if err != nil {
 				return nil, err
 			}
@@ -269,7 +294,7 @@ func (c clusterAPI) Recovery(ctx context.Context) (admin.Recovery, error) {
 func (c clusterAPI) planRecovery(ctx context.Context) (cluster.Recovery, admin.Recovery, error) {
 	n := c.n
 	view := admin.Recovery{ReadsStale: n.groups.ReadsStale(), Left: []admin.Survivor{}, Lost: []admin.LostNode{}}
-	own, err := n.survey(ctx)
+	own, err := n.surveyWhenSure(ctx)
 	if err != nil {
 		return cluster.Recovery{}, view, &admin.Error{Code: admin.InUse, Message: err.Error()}
 	}
@@ -279,7 +304,7 @@ func (c clusterAPI) planRecovery(ctx context.Context) (cluster.Recovery, admin.R
 		if other == n.dir.node || !n.rpc.Up(other) {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(ctx, recoveryTimeout)
+		ctx, cancel := context.WithTimeout(ctx, sureWithin)
 		raw, err := n.rpc.Call(ctx, other, methodSurvey, nil)
 		cancel()
 		var left cluster.Survivor
