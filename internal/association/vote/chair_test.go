@@ -177,6 +177,18 @@ func TestWhoIsTickedLateHasTimeToVote(t *testing.T) {
 	w.Must(w.Close(w.ctx, w.chair, r))
 }
 
+func TestWhoComesLateHasTimeToVoteEvenIfSheWasRepresented(t *testing.T) {
+	w := newWorld(t, 4)
+	id, late := w.meet(Terms{ProxiesMax: 2}, 3), w.m[3]
+	w.Must(w.SetProxy(w.ctx, w.chair, id, late.voter, w.m[1].voter))
+	r := w.ask(id, motion())
+	w.agree(r, w.m[:3]...)
+	w.Pass(time.Hour)
+	w.Must(w.Attend(w.ctx, w.chair, id, []string{late.voter}, nil))
+	w.refused(denied, w.Close(w.ctx, w.chair, r))
+	w.Must(w.cast(r, late, late.voter, no))
+}
+
 func TestTickNeitherVoidsAMembersProxyNorWakesOneOnPaper(t *testing.T) {
 	w := newWorld(t, 4)
 	id, holder, absent, present := w.meet(Terms{ProxiesMax: 2}, 4), w.m[1], w.m[2], w.m[3]

@@ -233,8 +233,8 @@ type step struct {
 func (t step) save() {
 	association.Put(t.Step, sittingKey, t.Sitting)
 	for _, v := range t.openVotes() {
-		before := v.Able.size()
-		if t.admit(v); v.Able.size() > before {
+		before := v.Able.size() + v.Present.size()
+		if t.admit(v); v.Able.size()+v.Present.size() > before {
 			v.Grew = t.Now
 		}
 		t.saveVote(v)
