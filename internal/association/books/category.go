@@ -47,6 +47,10 @@ func categoryKeyOf(name string, incoming bool) categoryKey {
 	return categoryKey{name, incoming}
 }
 
+func (b Books) categories(l *ledger) categories {
+	return newCategories(l.accounts(), phrase.English(), b.s.LanguageOf("fr"))
+}
+
 func newCategories(accounts []Account, languages ...phrase.Language) categories {
 	c := categories{{"", true}: otherIncome, {"", false}: otherExpenses}
 	add := func(name string, a Account, refunds bool) {

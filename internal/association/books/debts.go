@@ -107,7 +107,7 @@ func matchDebts(lines []*Proposal, open []*debt, from origin) {
 	for _, d := range open {
 		byAmount[d.left] = append(byAmount[d.left], d)
 	}
-	for _, least := range []likeness{sameName, related, sameAmount} {
+	for _, least := range []likeness{sameName, related, sharedWord, sameAmount} {
 		for _, p := range lines {
 			if !p.isNew() || p.Match != nil && p.Doubt == nil || p.Debt != nil || len(byAmount[p.Amount]) == 0 {
 				continue
@@ -119,7 +119,7 @@ func matchDebts(lines []*Proposal, open []*debt, from origin) {
 			if d == nil {
 				continue
 			}
-			if byAmount[p.Amount], p.Debt = rest, d.Entry; least > sameAmount && from != fromList {
+			if byAmount[p.Amount], p.Debt = rest, d.Entry; least >= related && from != fromList {
 				p.Category = d.account
 			} else if p.Category != d.account {
 				p.doubt(phrase.New("books.maybe-owed", d.Number, d.account.Number()))
@@ -148,7 +148,7 @@ func doubtInstalments(lines []*Proposal, open []*debt) {
 		for _, word := range append([]string{cmp.Or(p.Party, &association.Party{}).ID}, said.telling...) {
 			i := slices.IndexFunc(byWord[word], func(d *debt) bool {
 				return d.left < 0 == (p.Amount < 0) && d.account != p.account && d.Day <= p.Day &&
-					p.likeness(said, d.candidate) == sameName
+					p.likeness(said, d.candidate) >= sharedWord
 			})
 			if i >= 0 {
 				p.doubt(phrase.New("books.maybe-owed", byWord[word][i].Number, byWord[word][i].account.Number()))

@@ -218,6 +218,9 @@ func (in *importer) book(ctx context.Context, p *Proposal, e *Entry, register bo
 		} else if err != nil {
 			return err
 		}
+		if e.NoOpening && has == p.Amount {
+			p.doubt(phrase.New("books.maybe-opening"))
+		}
 	}
 	if contact := (association.Contact{Name: e.Who, Email: p.Email}); register && e.Party == "" {
 		if in.added[contact] == "" {
@@ -245,7 +248,7 @@ func (b Books) propose(ctx context.Context, l *ledger, s *statement, account Acc
 	if s.origin == fromHelloAsso {
 		account = Online
 	}
-	named := newCategories(l.accounts(), phrase.English(), b.s.LanguageOf("fr"))
+	named := b.categories(l)
 	account, err := named.account(account)
 	if err != nil || len(s.lines) == 0 {
 		return nil, err
@@ -277,6 +280,8 @@ func (b Books) propose(ctx context.Context, l *ledger, s *statement, account Acc
 	match(all, unconfirmed(entries, prefix, account), s.unattended)
 	if s.origin == fromList {
 		doubtEdited(all, entries, prefix)
+	} else {
+		doubtCorrections(all, entries, prefix)
 	}
 	matchDebts(all, debts, s.origin)
 	for _, p := range all {

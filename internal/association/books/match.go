@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"grange/internal/phrase"
 )
@@ -46,6 +47,8 @@ func recognise(lines []*Proposal, from origin, prefix string, entries []*Entry) 
 		alike[look] = append(alike[look], p)
 	}
 	for look, group := range alike {
+		// An attempt that failed is not in every file, and must not change the count of the payment.
+		slices.SortStableFunc(group, func(a, b *Proposal) int { return cmp.Compare(a.Unpaid, b.Unpaid) })
 		var earlier []*Entry
 		var unused []string
 		for n := 0; len(unused) < len(group); n++ {
@@ -118,6 +121,27 @@ func unconfirmed(entries []*Entry, prefix string, account Account) []*Entry {
 	})
 }
 
+// doubtCorrections finds the matches that are nearer in time to a reversed line of such a file than to their own line:
+// they may have been typed in its place, with another day.
+func doubtCorrections(lines []*Proposal, entries []*Entry, prefix string) {
+	reversed := map[Cents][]time.Time{}
+	for _, e := range entries {
+		if e.ReversedBy != "" && e.isFrom(prefix+":") {
+			reversed[e.Amount] = append(reversed[e.Amount], e.Day.Time())
+		}
+	}
+	for _, p := range lines {
+		if p.Match == nil || p.Doubt != nil {
+			continue
+		}
+		typed := p.Match.Day.Time()
+		delay := p.Day.Time().Sub(typed).Abs()
+		if slices.ContainsFunc(reversed[p.Match.Amount], func(day time.Time) bool { return day.Sub(typed).Abs() < delay }) {
+			p.doubt(phrase.New("books.maybe-same", p.Match.Number))
+		}
+	}
+}
+
 // doubtEdited finds the new lines of a list that look like a line of an earlier list which this one lacks, with the
 // amount, the day or a word corrected.
 func doubtEdited(lines []*Proposal, entries []*Entry, prefix string) {
@@ -170,6 +194,7 @@ type likeness int
 const (
 	unlike     likeness = iota
 	sameAmount          // which says little: dues are all alike
+	sharedWord          // which may be a first name, or "Ltd"
 	related             // enough to propose it to a human
 	sameName
 )
@@ -186,8 +211,10 @@ func (p *Proposal) likeness(said wording, c *candidate) likeness {
 	case (c.Who == "" || p.Who == "" && p.Amount < 0) &&
 		(c.text.within(said) || said.within(c.text) || slices.Equal(c.text.all, said.all)):
 		return sameName
-	case p.Amount < 0 && (c.text.overlaps(said) || c.who.overlaps(said)):
+	case p.Amount < 0 && (c.text.resembles(said) || c.who.resembles(said)):
 		return related
+	case p.Amount < 0 && (c.text.overlaps(said) || c.who.overlaps(said)):
+		return sharedWord
 	}
 	return sameAmount
 }
@@ -206,10 +233,30 @@ func (p *Proposal) couldBe(said wording, c *candidate, delay int64) likeness {
 		if confirmed || like != sameName || !account.In("5") || category.In("5") || category == p.account {
 			return unlike
 		}
-	case like == sameAmount && (confirmed && delay == 0 || category == p.Category && category.In("5")):
+	case (like == sameAmount || like == sharedWord) &&
+		(confirmed && delay == 0 || category == p.Category && category.In("5")):
 		return related
 	}
 	return like
+}
+
+// usualDelays are the days by which a line can follow its entry, the most likely first.
+func usualDelays() []int64 {
+	delays := []int64{0}
+	for days := int64(1); days <= daysLate; days++ {
+		if delays = append(delays, days); days <= daysEarly {
+			delays = append(delays, -days)
+		}
+	}
+	return delays
+}
+
+// longDelays are those beyond the usual ones, in a file of a year.
+func longDelays() (delays []int64) {
+	for days := range int64(366) {
+		delays = append(delays, daysLate+1+days)
+	}
+	return delays
 }
 
 // match gives each entry to one new line at most: first to those that are most like it, then to the nearest in time.
@@ -237,12 +284,7 @@ func match(lines []*Proposal, entries []*Entry, unattended bool) {
 			open = append(open, openLine{p, k, p.wording()})
 		}
 	}
-	delays := []int64{0}
-	for days := int64(1); days <= daysLate; days++ {
-		if delays = append(delays, days); days <= daysEarly {
-			delays = append(delays, -days)
-		}
-	}
+	delays := usualDelays()
 	pair := func(delays []int64, least likeness, sure bool, fits func(*Proposal, *Entry) bool) {
 		for _, delay := range delays {
 			for _, p := range open {
@@ -270,13 +312,17 @@ func match(lines []*Proposal, entries []*Entry, unattended bool) {
 		transfer := func(p *Proposal, e *Entry) bool { return p.Category.In("5") && p.agrees(e) && !p.moves(e) }
 		pair(delays[:1+2*weekend], related, true, transfer) // it is in the lists of both accounts
 		pair(delays, sameName, false, always)
-		pair(delays, related, false, transfer)
+		pair(delays, sharedWord, false, transfer)
 		pair(delays[:1], sameAmount, false, always)
 		return
 	}
-	for _, least := range []likeness{sameName, related, sameAmount} {
-		pair(delays, least, least > sameAmount, always)
-	}
+	pair(delays, sameName, true, always)
+	pair(delays, related, true, always)
+	// Of payments that recur, each line may have taken the next one's entry: the last line and the first entry are left.
+	earliest := lines[0].Day.Add(0, 0, -daysLate)
+	pair(longDelays(), related, false, func(p *Proposal, e *Entry) bool { return e.Day >= earliest && !p.moves(e) })
+	pair(delays, sharedWord, false, always)
+	pair(delays, sameAmount, false, always)
 	for _, p := range open {
 		for _, delay := range delays {
 			for _, c := range free[key{p.key.day - delay, p.whole}] {

@@ -236,3 +236,57 @@ func TestAnInstalmentPaysTheDebtOfItsNameAndIsNotCountedAgain(t *testing.T) {
 	w.equal(w.accept(bankHeader+"2023-03-01,PRLV GANDI,-70\n2023-03-05,PRLV ENERCOOP,-100\n2023-03-10,ADA BYRON,15"),
 		[]string{"-70.00 401", "-100.00 658 maybe-owed", "15.00 756 Ada Byron maybe-owed"})
 }
+
+func paidTo(who string, day Day, amount Cents) Draft {
+	d := paid(day, -amount, "625")
+	d.Who = who
+	return d
+}
+
+func (w *world) owe(who string, amount Cents) {
+	w.t.Helper()
+	w.book(Draft{Movement: Movement{
+		Day: "2022-05-01", Text: "Bill", Who: who, Amount: amount, Debit: "606", Credit: Payable,
+	}})
+}
+
+func TestOneSharedWordIsAReasonToAskAndNoMore(t *testing.T) {
+	w := newWorld(t)
+	w.book(paidTo("Alice Roy", "2022-03-01", 5000))
+	w.owe("Gandi SAS", 7000)
+	w.owe("Enercoop SA", 50000)
+	w.equal(w.accept(bankHeader+"2022-03-20,VIR ALICE PETIT,-50\n2022-11-20,PRLV OVH SAS,-70\n"+
+		"2022-11-21,PRLV ENERCOOP ECHEANCE,-250"),
+		[]string{"-50.00 658 2022-0001 maybe-same", "-70.00 658 maybe-owed", "-250.00 658 maybe-owed"})
+	w.equal(w.accept(bankHeader+"2022-11-22,PRLV GANDI,-70"), []string{"-70.00 401"})
+}
+
+func TestRentThatIsAlwaysPaidLateIsNotBookedOnceMore(t *testing.T) {
+	w := newWorld(t)
+	w.book(paidTo("Dupont", "2022-03-01", 40000))
+	w.book(paidTo("Dupont", "2022-04-01", 40000))
+	w.equal(w.accept(bankHeader+"2022-03-25,VIR DUPONT,-400\n2022-04-25,VIR DUPONT,-400"),
+		[]string{"-400.00 658 2022-0002", "-400.00 658 2022-0001 maybe-same"})
+}
+
+func TestACorrectionOfAnotherDayDoesNotSwallowTheNextMonth(t *testing.T) {
+	w := newWorld(t)
+	w.accept(bankHeader + "2022-03-01,PRLV OVH,-20")
+	w.Must(w.books.Reverse(t.Context(), "2022-0001"))
+	w.book(paidTo("OVH", "2022-03-02", 2000))
+	w.equal(w.accept(bankHeader+"2022-04-01,PRLV OVH,-20"), []string{"-20.00 658 2022-0003 maybe-same"})
+}
+
+func TestTheAddressOfAHouseholdDoesNotOutweighAWholeName(t *testing.T) {
+	w := newWorld(t)
+	w.member("Zoé Martin", "zoe@example.org")
+	w.member("Paul Dupont", "")
+	w.equal(w.accept(strings.Replace(helloAsso, "Dupont;Z;", "Dupont;Paul;", 1))[0], "15.00 756 Paul Dupont maybe-payer")
+}
+
+func TestAPaymentIsKnownAgainWithoutItsDeclinedAttempt(t *testing.T) {
+	const header, declined, done = "date,text,amount,status\n", "2022-03-01,OVH,-20,declined\n", "2022-03-01,OVH,-20,done"
+	w := newWorld(t)
+	w.accept(header + declined + done)
+	w.equal(len(w.accept(header+done)), 0)
+}

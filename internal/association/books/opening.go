@@ -1,6 +1,7 @@
 package books
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -72,9 +73,9 @@ func (l *ledger) checkOpening(ctx context.Context, e *Entry, parts []*Entry) (ha
 	}
 	has, used, err := l.balanceBefore(ctx, account, e.Day)
 	typed, against := e.isFrom("form:"), func(a Account) bool { return e.Debit == a || e.Credit == a }
-	if e.NoOpening = !against(Opening) && e.Day != y.First && (typed || used && against("102")); e.NoOpening ||
-		err != nil {
-		return 0, err
+	contribution := used && against("102") && !saysOpening(simplified(e.Text))
+	if e.NoOpening = !against(Opening) && e.Day != y.First && (typed || contribution); e.NoOpening || err != nil {
+		return has, err
 	}
 	if used && !typed && account.In("5") {
 		return has, association.Refuse(phrase.New("books.opening-late", has.String()))
@@ -99,13 +100,18 @@ func (l *ledger) checkOpening(ctx context.Context, e *Entry, parts []*Entry) (ha
 func (l *ledger) warning(ctx context.Context, upTo int) (found *phrase.Phrase, _ error) {
 	for _, name := range slices.Backward(l.used()) {
 		y := l.years[name]
-		if name > upTo || y.Closed != nil || y.Openings == 0 || len(l.carried(name)) == 0 {
+		if name > upTo || y.Closed != nil || y.Openings == 0 {
 			continue
 		}
 		standing, carried, err := l.openings(ctx, y)
 		if err != nil {
 			return nil, err
 		}
+		late, err := l.openedLate(ctx, y, standing)
+		if err != nil {
+			return nil, err
+		}
+		found = cmp.Or(late, found)
 		for _, e := range standing {
 			if a, _ := e.opened(); carried[a] != 0 {
 				found = new(phrase.New("books.opened-twice", e.Number))
@@ -113,4 +119,24 @@ func (l *ledger) warning(ctx context.Context, upTo int) (found *phrase.Phrase, _
 		}
 	}
 	return found, nil
+}
+
+// openedLate tells of a payment that is older than the opening balance of its account, which has it in it already.
+func (l *ledger) openedLate(ctx context.Context, y *Year, openings []*Entry) (found *phrase.Phrase, err error) {
+	late := map[Account]*Entry{}
+	for _, e := range openings {
+		if a, _ := e.opened(); a.In("5") && e.Day > y.First {
+			late[a] = e
+		}
+	}
+	if len(late) > 0 {
+		err = l.visit(ctx, y, func(e *Entry) {
+			for _, opening := range []*Entry{late[e.Debit], late[e.Credit]} {
+				if opening != nil && e.Day < opening.Day && e.Stands() && !e.opens() {
+					found = new(phrase.New("books.before-opening", e.Number, opening.Number))
+				}
+			}
+		})
+	}
+	return found, err
 }

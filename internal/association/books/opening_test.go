@@ -91,3 +91,21 @@ func TestNeitherAContributionNorAPizzaOpensTheYear(t *testing.T) {
 	r := w.report(2022)
 	w.equal(fmt.Sprint(r.Opening, r.Result, r.Closing), "1000.00 -45.00 1255.00")
 }
+
+func TestALaterOpeningBalanceAmongTheFundsIsNoContribution(t *testing.T) {
+	w := newWorld(t)
+	w.list("2022-01-01,Opening balance,1000,102\n2022-03-01,Ada,100,dues")
+	w.equal(w.list("2022-07-01,Opening balance,1100,102").Known, 1)
+	w.listRefused("2022-07-01,Opening balance,1101,102", "have 1100.00")
+	w.equal(len(w.list("2022-07-01,Bank,1100,102").Notes), 1)
+}
+
+func TestPaymentsBeforeTheOpeningBalanceKeepTheYearOpenUntilItIsMoved(t *testing.T) {
+	w, ctx := newWorld(t), t.Context()
+	w.book(paid("2022-07-01", 110000, Opening))
+	w.equal(w.list("2022-03-01,Ada,100,dues").Warning != nil, true)
+	w.refused(w.books.Close(ctx, 2022), "2022-0002 is older")
+	w.Must(w.books.Reverse(ctx, "2022-0001"))
+	w.book(paid("2022-01-01", 100000, Opening))
+	w.Must(w.books.Close(ctx, 2022))
+}

@@ -54,6 +54,11 @@ func (w wording) within(other wording) bool {
 
 func (w wording) overlaps(other wording) bool { return slices.ContainsFunc(w.telling, other.has) }
 
+// resembles tells whether one of the two has all telling words of the other.
+func (w wording) resembles(other wording) bool {
+	return wording{w.telling, w.telling}.within(other) || wording{other.telling, other.telling}.within(w)
+}
+
 // IsApplicant tells whether a party may have chosen its own name, which no officer has accepted yet. Such a name never
 // makes a payment hers.
 func IsApplicant(p *association.Party) bool { return p.Person != "" && len(p.Periods) == 0 }
@@ -117,7 +122,9 @@ func (all payers) find(l *Line) (_ *association.Party, doubt *phrase.Phrase) {
 			continue
 		}
 		p := found[0]
-		if p.Person == "" || p.name.within(said) || p.name.overlaps(said) && len(byName) == 0 {
+		// A household shares an address: it does not outweigh the whole name of somebody else.
+		trusted := p.Person == "" && (len(byName) == 0 || len(byID) == 1 && byID[0].Party == p.Party)
+		if trusted || p.name.within(said) || p.name.overlaps(said) && len(byName) == 0 {
 			return p.Party, nil
 		}
 		maybe(p)
