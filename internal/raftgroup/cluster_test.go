@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -31,9 +32,9 @@ type cluster struct {
 	caller   func(transport.Caller) transport.Caller // changes what calls do
 	streamer func(transport.StreamCaller) transport.StreamCaller
 	options  func(node int, o *raftgroup.Options)
-	groups   []id.Group   // that each node has; one at first
-	gateways map[int]bool // nodes without a replica
-	routes   []int        // the nodes that the router names; the first members at first
+	groups   []id.Group            // that each node has; one at first
+	gateways map[int]bool          // nodes without a replica
+	routes   atomic.Pointer[[]int] // the nodes that the router names; the first members at first
 }
 
 func newCluster(t *testing.T, voters int) *cluster {
@@ -60,16 +61,18 @@ func prepareCluster(t *testing.T, voters int) *cluster {
 		},
 	}
 	c.net.SetErrorCodes(raftgroup.ErrorCodes())
+	var routes []int
 	for n := 1; n <= voters; n++ {
-		c.routes = append(c.routes, n)
+		routes = append(routes, n)
 	}
+	c.routes.Store(&routes)
 	return c
 }
 
 // Replicas is the cluster as a router.
 func (c *cluster) Replicas(id.Group) []id.Node {
 	var out []id.Node
-	for _, n := range c.routes {
+	for _, n := range *c.routes.Load() {
 		out = append(out, nodeID(n))
 	}
 	return out
@@ -280,7 +283,7 @@ func TestMembershipGrowsAndShrinks(t *testing.T) {
 	if err := c.nodes[1].host.Barrier(withTimeout(t), group); !errors.Is(err, raftgroup.ErrUnknownGroup) {
 		t.Errorf("got %v, want ErrUnknownGroup", err)
 	}
-	c.routes = []int{1, 2, 3} // an old entry does no harm
+	c.routes.Store(&[]int{1, 2, 3}) // an old entry does no harm
 	if old := c.nodes[1].put("k", "4"); old != "3" {
 		t.Errorf("a write through the removed node: got %q before it, want 3", old)
 	}

@@ -77,7 +77,7 @@ func TestReplicaRemovedWhileItsNodeWasAwayGoesWhenItComesBack(t *testing.T) {
 		},
 		core.Change{Kind: core.RemoveMember, Replica: 1}, core.Change{Kind: core.RemoveMember, Replica: 2})
 	c.eventually("the first members are gone", func() bool { return c.gone(1) && c.gone(2) })
-	c.routes = []int{4, 5}
+	c.routes.Store(&[]int{4, 5})
 	c.start(3)
 	c.eventually("so is the one that was away", func() bool { return c.gone(3) })
 	if got := c.nodes[3].put("k", "2"); got != "1" {
@@ -100,7 +100,7 @@ func TestReplicaAloneIsNotDestroyedOnDoubt(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.nodes[1].put("k", "1")
-	c.routes = []int{1, 2} // a record that is wrong
+	c.routes.Store(&[]int{1, 2}) // a record that is wrong
 	c.net.Isolate(nodeID(3), true)
 	first := c.status(3).Term
 	for i := range 100 {

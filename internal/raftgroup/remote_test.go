@@ -299,7 +299,7 @@ func TestCommandGoesOnElsewhereWhenTheReplicaHereFails(t *testing.T) {
 
 func TestNobodyIsKnownToHaveTheGroup(t *testing.T) {
 	c := tallyCluster(t, nil)
-	c.routes = nil
+	c.routes.Store(new([]int))
 	_, err := c.nodes[4].host.Propose(withTimeout(t), group, []byte("x"))
 	if !errors.Is(err, raftgroup.ErrUnknownGroup) {
 		t.Errorf("got %v, want ErrUnknownGroup", err)

@@ -3,7 +3,9 @@
 package cluster
 
 import (
+	"math"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -47,6 +49,11 @@ func TestLifeOfACluster(t *testing.T) {
 	s.chapter("all is backed up, and restored on a new machine", backedUpAndRestored)
 	s.chapter("all disks are nearly full, and there is room again", nearlyFull)
 	s.chapter("most homes are lost at once, and the last one goes on", mostAreLost)
+	for _, line := range s.f.Errors(math.MaxInt) {
+		if strings.Contains(line, "corrupt record") || strings.Contains(line, "replica set aside") {
+			t.Errorf("no disk was damaged, and yet: %s", line)
+		}
+	}
 }
 
 func threeMachinesInOneRoom(s *story) {
