@@ -96,6 +96,22 @@ async function mistakes(bob) {
   await sees(bob, "Moved to another account");
 }
 
+// The bank's balance shows that a line was left out.
+async function balance(bob) {
+  const lines = `${today};STAMPS;-3,30;53294,50\n${today};PAPER;-4,40;53290,10`;
+  await upload(bob, lines, ";Solde");
+  await bob.selectOption("#category0", "skip");
+  await send(bob, "Book");
+  await sees(bob, /differ from the bank by 3.30\s€/);
+  await look(bob, "books-import-balance");
+  await upload(bob, lines, ";Solde");
+  await send(bob, "Book");
+  await sees(bob, "agree with the bank");
+  await upload(bob, lines, ";Solde");
+  await sees(bob, "New lines: 0.");
+  await sees(bob, "agree with the bank");
+}
+
 async function yearsEnd(bob) {
   await visit(bob, "/books/new?as=opening");
   await bob.fill("#amount", "53 122,70");
@@ -123,6 +139,7 @@ run(async (fresh) => {
   await yearsEnd(bob);
   await bank(bob);
   await mistakes(bob);
+  await balance(bob);
   // The largest file fits into the memory that the console has for uploads.
   await upload(bob, `${today};ONE OF MANY, AGAIN;-0,01\n`.repeat(19900));
   await send(bob, "Book");

@@ -33,6 +33,9 @@ type statementPage struct {
 	Unpaid, Differing  []*books.Proposal
 	New, Known, Closed int
 	Next               int // the index of the first new line that is not shown; 0: none
+	// Balance is shown when nothing is left to decide, and Booked is what the last step has done then.
+	Balance *books.Reconciliation
+	Booked  *books.Outcome
 }
 
 func showStatement(c *call, l *ledger) error {
@@ -78,7 +81,24 @@ func showStatement(c *call, l *ledger) error {
 			d.New, d.Lines = d.New+1, append(d.Lines, line)
 		}
 	}
+	if len(d.Lines) == 0 {
+		if d.Balance, err = l.books.Reconcile(c.ctx, file, books.Account(c.field("account"))); err != nil {
+			return err
+		}
+	}
 	return c.show("statement", d)
+}
+
+// endImport compares the books with the balance in the file, if it has one.
+func endImport(c *call, l *ledger, file []byte, outcome books.Outcome) error {
+	balance, err := l.books.Reconcile(c.ctx, file, books.Account(c.field("account")))
+	if err != nil {
+		return err
+	}
+	if balance == nil {
+		return c.done("booked", "/books?year="+strconv.Itoa(outcome.Year))
+	}
+	return c.show("statement", &statementPage{ledger: l, Balance: balance, Booked: &outcome})
 }
 
 func importStatement(c *call, l *ledger) error {
@@ -116,7 +136,7 @@ func importStatement(c *call, l *ledger) error {
 		return err
 	}
 	if number32(c.field("next")) == 0 {
-		return c.done("booked", "/books?year="+strconv.Itoa(outcome.Year))
+		return endImport(c, l, file, outcome)
 	}
 	c.r.PostForm.Set("from", c.field("next"))
 	return showStatement(c, l)

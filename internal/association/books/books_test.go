@@ -227,6 +227,7 @@ func TestOnlyTreasurersWriteAndOnlySomeOfficersRead(t *testing.T) {
 		for _, err := range []error{
 			failure(b.Book(ctx, paid("2022-01-01", 1, gifts))), failure(b.ImportList(ctx, file, Bank)),
 			failure(b.Preview(ctx, file, Bank)), failure(b.Import(ctx, file, Bank, nil)), b.Reverse(ctx, "2022-0001"),
+			failure(b.Reconcile(ctx, file, Bank)),
 			b.Attach(ctx, "2022-0001", Upload{}), b.Close(ctx, 2022), b.SetLimit(ctx, 2022, g.ID, nil),
 		} {
 			w.equal(errors.Is(err, association.ErrDenied), true)

@@ -31,6 +31,24 @@ type camtEntry struct {
 	} `xml:"NtryDtls>TxDtls"`
 }
 
+// camtBalance is the element Bal.
+type camtBalance struct {
+	Type      string `xml:"Tp>CdOrPrtry>Cd"`
+	Amount    string `xml:"Amt"`
+	Direction string `xml:"CdtDbtInd"`
+	Day       string `xml:"Dt>Dt"`
+	Time      string `xml:"Dt>DtTm"`
+}
+
+// camtAmount gives an amount the sign of its direction.
+func camtAmount(amount, direction string) (Cents, error) {
+	cents, err := parseDecimal(oneLine(amount))
+	if oneLine(direction) == "DBIT" {
+		cents = -cents
+	}
+	return cents, err
+}
+
 type camtParty struct {
 	Name   string `xml:"Nm"`
 	Deeper string `xml:"Pty>Nm"`
@@ -55,6 +73,13 @@ func readCAMT(text string) (*statement, error) {
 			if err = d.DecodeElement(&account, &start); err == nil {
 				err = s.isAbout(account.IBAN + account.Other)
 			}
+		case "Bal":
+			var b camtBalance
+			if err = d.DecodeElement(&b, &start); err == nil && oneLine(b.Type) == "CLBD" { // closing, booked
+				s.noteBalance(oneLine(b.Day+b.Time), b.Amount, func(amount string) (Cents, error) {
+					return camtAmount(amount, b.Direction)
+				})
+			}
 		case "Ntry":
 			var e camtEntry
 			if err = d.DecodeElement(&e, &start); err == nil && oneLine(e.State.Text+e.State.Code) == "BOOK" {
@@ -71,10 +96,7 @@ func readCAMT(text string) (*statement, error) {
 
 func (s *statement) addCAMT(number int, e *camtEntry) error {
 	day, err := parseDay(fmt.Sprintf("%.10s", oneLine(e.Day+e.Time)))
-	amount, failure := parseDecimal(oneLine(e.Amount))
-	if oneLine(e.Direction) == "DBIT" {
-		amount = -amount
-	}
+	amount, failure := camtAmount(e.Amount, e.Direction)
 	l := Line{Number: number, Day: day, Amount: amount, Text: oneLine(e.Text), reference: e.Reference}
 	if len(e.Details) == 1 {
 		who := e.Details[0].From

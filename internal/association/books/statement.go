@@ -44,6 +44,7 @@ type Line struct {
 
 	category  string
 	reference string // by which the bank knows it
+	balance   string // of the account after it
 	whole     Cents  // of the payment, if this is one of its two parts
 }
 
@@ -57,6 +58,9 @@ type statement struct {
 	signed  bool   // some amount has a plus or a minus
 	// unattended: nobody looks at the lines before they are booked.
 	unattended bool
+	// balance is what the account had at the end of balanceDay; "": the file does not say.
+	balance    Cents
+	balanceDay Day
 }
 
 // isAbout refuses the second account in a file.
@@ -109,11 +113,7 @@ func readOFX(text string) (*statement, error) {
 	for i, part := range parts[1:] {
 		number += strings.Count(parts[i], "\n")
 		part, _, _ = strings.Cut(part, "</STMTTRN>")
-		value := func(tag string) string {
-			_, rest, _ := strings.Cut(part, "<"+tag+">")
-			rest, _, _ = strings.Cut(strings.TrimPrefix(rest, "<![CDATA["), "<")
-			return oneLine(html.UnescapeString(strings.TrimSuffix(rest, "]]>")))
-		}
+		value := func(tag string) string { return ofxValue(part, tag) }
 		amount, err := parseDecimal(value("TRNAMT"))
 		day, failure := parseDay(fmt.Sprintf("%.8s", value("DTPOSTED")))
 		if err = cmp.Or(failure, err); err != nil {
@@ -124,7 +124,16 @@ func readOFX(text string) (*statement, error) {
 			reference: value("FITID"),
 		})
 	}
+	_, balance, _ := strings.Cut(text, "<LEDGERBAL>")
+	balance, _, _ = strings.Cut(balance, "</LEDGERBAL>")
+	s.noteBalance(fmt.Sprintf("%.8s", ofxValue(balance, "DTASOF")), ofxValue(balance, "BALAMT"), parseDecimal)
 	return s, nil
+}
+
+func ofxValue(aggregate, tag string) string {
+	_, rest, _ := strings.Cut(aggregate, "<"+tag+">")
+	rest, _, _ = strings.Cut(strings.TrimPrefix(rest, "<![CDATA["), "<")
+	return oneLine(html.UnescapeString(strings.TrimSuffix(rest, "]]>")))
 }
 
 // parseDecimal reads an amount without marks between thousands, and with any number of zeros at both ends.
@@ -231,6 +240,8 @@ func readCSV(file []byte) (*statement, error) {
 			return nil, row.Blame(err)
 		}
 	}
+	s.noteTitleBalance(table[:len(table)-len(rows)])
+	s.noteRunningBalance()
 	return s, nil
 }
 
@@ -273,7 +284,7 @@ func (s *statement) addRow(h header, number int, cells []string) (err error) {
 		} else {
 			l.Text = oneLine(l.Text + " " + detail)
 		}
-		l.Who = cmp.Or(l.Who, cell("nom de la contrepartie"))
+		l.Who, l.balance = cmp.Or(l.Who, cell("nom de la contrepartie")), cell("balance,solde,saldo")
 		l.reference = cmp.Or(cell("identifiant de transaction"), l.reference)
 		if state := cell("statut,status,state"); among(simplified(state), unpaidStates) {
 			l.Unpaid = state
