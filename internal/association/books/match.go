@@ -318,11 +318,11 @@ func match(lines []*Proposal, entries []*Entry, unattended bool) {
 	}
 	pair(delays, sameName, true, always)
 	pair(delays, related, true, always)
+	pair(delays, sharedWord, false, always)
+	pair(delays, sameAmount, false, always)
 	// Of payments that recur, each line may have taken the next one's entry: the last line and the first entry are left.
 	earliest := lines[0].Day.Add(0, 0, -daysLate)
 	pair(longDelays(), related, false, func(p *Proposal, e *Entry) bool { return e.Day >= earliest && !p.moves(e) })
-	pair(delays, sharedWord, false, always)
-	pair(delays, sameAmount, false, always)
 	for _, p := range open {
 		for _, delay := range delays {
 			for _, c := range free[key{p.key.day - delay, p.whole}] {

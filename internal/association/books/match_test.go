@@ -290,3 +290,10 @@ func TestAPaymentIsKnownAgainWithoutItsDeclinedAttempt(t *testing.T) {
 	w.accept(header + declined + done)
 	w.equal(len(w.accept(header+done)), 0)
 }
+
+func TestALineMonthsAwayDoesNotTakeTheEntryOfANearOne(t *testing.T) {
+	w := newWorld(t)
+	w.book(paidTo("Dupont", "2022-03-01", 7000))
+	w.equal(w.accept(bankHeader+"2022-03-03,CHEQUE 123,-70\n2022-11-25,VIR DUPONT,-70"),
+		[]string{"-70.00 658 2022-0001 maybe-same", "-70.00 658"})
+}
