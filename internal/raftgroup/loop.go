@@ -396,6 +396,7 @@ func (l *loop) handleCall(ev *event) {
 		case campaign:
 			ev.waiter.answer(core.Done{Err: r.core.Campaign()})
 		default:
+			r.filled.Store(r.core.Filled()) // who is told of a state can read it at once
 			*ev.status = r.core.Status()
 			ev.waiter.answer(core.Done{})
 		}
