@@ -38,6 +38,12 @@ A candidate whom a ballot leaves out gets the worst grade. A file that the conso
 			if err != nil {
 				return fmt.Errorf("%s: %w", args[0], err)
 			}
+			for c, ballots := range f.Ungraded { // a mistyped name shows here
+				if ballots > 0 {
+					fmt.Fprintf(a.err, "note: %s has no grade on %d of %d ballots, which counts as %s\n",
+						f.Candidates[c], ballots, len(f.Ballots), f.Grades[len(f.Grades)-1])
+				}
+			}
 			result := f.Count(f.Ballots)
 			return a.show(struct {
 				tally.Rules

@@ -10,6 +10,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+	"golang.org/x/text/unicode/norm"
+
+	"grange/internal/phrase"
 )
 
 const (
@@ -22,6 +28,8 @@ const (
 type File struct {
 	Rules
 	Ballots []Ballot
+	// Ungraded is, for each candidate, how many of the ballots that were read have left her out.
+	Ungraded []int
 }
 
 // Spell writes marks as a file has them.
@@ -39,7 +47,7 @@ func (r Rules) Spell(m Marks) string {
 // Bytes writes the file, below comments for people.
 func (f *File) Bytes(comments ...string) []byte {
 	var out bytes.Buffer
-	oneLine := strings.NewReplacer("\n", " ").Replace
+	oneLine := strings.NewReplacer("\n", " ", "\r", " ").Replace
 	for _, comment := range comments {
 		fmt.Fprintln(&out, "#", oneLine(comment))
 	}
@@ -70,16 +78,22 @@ func List(text string) (names []string) {
 }
 
 // Read reads a file. given are rules that it need not state, and must not contradict. A candidate whom a ballot leaves
-// out gets the worst grade.
+// out gets the worst grade. It is UTF-8, or UTF-16 with a byte order mark, as PowerShell writes it.
 func Read(from io.Reader, given Rules) (*File, error) {
-	r, lines, number := &reader{File: File{Rules: given}}, bufio.NewScanner(from), 1
+	from = transform.NewReader(from, unicode.BOMOverride(transform.Nop))
+	r, lines, number := &reader{File: File{Rules: given}, graded: map[string]int{}}, bufio.NewScanner(from), 1
 	lines.Buffer(nil, lineBytesMax)
 	for ; lines.Scan(); number++ {
 		var err error
 		line := strings.TrimSpace(strings.TrimPrefix(lines.Text(), "\ufeff"))
-		if rule, ok := strings.CutPrefix(line, "#:"); ok {
+		marks, note, _ := strings.Cut(line, "#")
+		marks = strings.Trim(marks, ", \t") // a spreadsheet fills short rows with commas
+		switch rule, isRule := strings.CutPrefix(line, "#:"); {
+		case strings.Contains(line, "\r"): // a comment would hide all ballots after it
+			err = errors.New("it has a carriage return: save the file with the line ends of Unix or Windows")
+		case isRule:
 			err = r.rule(strings.TrimSpace(rule))
-		} else if marks, note, _ := strings.Cut(line, "#"); marks != "" {
+		case marks != "":
 			err = r.ballot(strings.TrimSpace(marks), strings.TrimSpace(note))
 		}
 		if err != nil {
@@ -95,12 +109,16 @@ func Read(from io.Reader, given Rules) (*File, error) {
 	for i := range r.Ballots {
 		r.Ballots[i].Marks = r.filled(r.Ballots[i].Marks)
 	}
+	for _, name := range r.Candidates {
+		r.Ungraded = append(r.Ungraded, len(r.Ballots)-r.graded[name])
+	}
 	return &r.File, nil
 }
 
 type reader struct {
 	File
-	listed bool // the rules name the candidates, so ballots add none
+	listed bool           // the rules name the candidates, so ballots add none
+	graded map[string]int // ballots by candidate
 }
 
 func (r *reader) rule(text string) (err error) {
@@ -163,15 +181,22 @@ func (r *reader) marks(text string) (marks Marks, _ error) {
 		return Marks{byte(answer)}, nil
 	}
 	var named []string
+	known := len(r.Candidates)
 	for _, pair := range List(text) {
+		if pair == "" {
+			continue
+		}
 		name, word, ok := strings.Cut(pair, "=")
-		if name, word = strings.TrimSpace(name), strings.TrimSpace(word); !ok {
-			return nil, fmt.Errorf("%q is not CANDIDATE=GRADE", pair)
+		if !ok || strings.Contains(word, "=") {
+			return nil, fmt.Errorf("%.60q is not CANDIDATE=GRADE: write them as in ada=Good,bob=Fair", pair)
+		}
+		if name, word = strings.TrimSpace(name), strings.TrimSpace(word); !r.listed {
+			name = norm.NFC.String(name)
 		}
 		if err := checkName(name, named); err != nil {
 			return nil, err
 		}
-		c, grade := slices.Index(r.Candidates, name), slices.Index(r.Grades, word)
+		c, grade := slices.Index(r.Candidates, name), r.grade(word)
 		switch {
 		case grade < 0:
 			return nil, fmt.Errorf("%q is not one of the grades %s", word, strings.Join(r.Grades, ", "))
@@ -182,8 +207,31 @@ func (r *reader) marks(text string) (marks Marks, _ error) {
 		}
 		named, marks = append(named, name), r.filled(marks)
 		marks[c] = byte(grade)
+		r.graded[name]++
+	}
+	// Taken for somebody new, "Ada" would give "ada" the worst grade.
+	for _, name := range r.Candidates[known:] {
+		for _, other := range r.Candidates[:known] {
+			if phrase.Fold(name) == phrase.Fold(other) && !slices.Contains(named, other) {
+				return nil, fmt.Errorf(`%q may be %q: write them alike, or name both in a first line "#: candidates …"`,
+					name, other)
+			}
+		}
 	}
 	return marks, nil
+}
+
+// grade finds one whatever its capitals and accents, unless only those tell two apart; -1: there is none.
+func (r *reader) grade(word string) int {
+	if exact := slices.Index(r.Grades, word); exact >= 0 {
+		return exact
+	}
+	alike := func(grade string) bool { return phrase.Fold(grade) == phrase.Fold(word) }
+	first := slices.IndexFunc(r.Grades, alike)
+	if slices.ContainsFunc(r.Grades[first+1:], alike) {
+		return -1
+	}
+	return first
 }
 
 // filled gives the worst grade to the candidates that have none yet.

@@ -11,6 +11,8 @@ import (
 
 func TestFilesAreCountedOrRefusedWithTheirLine(t *testing.T) {
 	const abc, thirds = "#: grades A,B,C;", "#: majority 2/3;"
+	const alike = `write them alike, or name both in a first line "#: candidates …"`
+	const returns = "it has a carriage return: save the file with the line ends of Unix or Windows"
 	for name, c := range map[string][2]string{
 		"of two middle grades the worse counts": {abc + "x=A;x=C", "1 x C elected;"},
 		"the median beats the mean":             {abc + "x=B,y=A;x=B,y=A;x=B,y=C", "1 y A elected;2 x B;"},
@@ -28,6 +30,15 @@ func TestFilesAreCountedOrRefusedWithTheirLine(t *testing.T) {
 		"a stranger":                            {abc + "#: candidates x,y;z=A", `line 3: "z" is not one of the 2 candidates`},
 		"a late rule":                           {"yes;" + thirds, "line 2: rules stand before the first ballot"},
 		"a newer format":                        {"#: format 2", `line 1: the format "2" takes a newer grange`},
+		"a name with other capitals":            {abc + "ada=A;Ada=A", `line 3: "Ada" may be "ada": ` + alike},
+		"a name without its accent":             {abc + "zoé=A;zoe=A", `line 3: "zoe" may be "zoé": ` + alike},
+		"namesakes on one ballot are two":       {abc + "René=A;Rene=A,René=A", "1 René A elected;2 Rene C;"},
+		"an accent is one however it is coded":  {abc + "zo\u00e9=A;zoe\u0301=A", "1 zoé A elected;"},
+		"capitals do not change a grade":        {abc + "x=a;x=b;x=B", "1 x B elected;"},
+		"unless they tell two apart":            {"#: grades Aa,aA;x=aa", `line 2: "aa" is not one of the grades Aa, aA`},
+		"a spreadsheet adds commas":             {abc + "x=A,,y=B,;,,;x=A,,", "1 x A elected;2 y C;"},
+		"PowerShell writes UTF-16":              {"\xff\xfen\x00o\x00", "{0 1 0 false}"},
+		"old Macs hide no ballots in a comment": {"yes # ada\rno # bob", "line 1: " + returns},
 		"nothing":                               {abc, "there are no ballots"},
 	} {
 		var got strings.Builder
@@ -57,6 +68,7 @@ func FuzzFileIsReadAsItWasWritten(f *testing.F) {
 		}
 		first.Count(first.Ballots)
 		second, err := Read(bytes.NewReader(first.Bytes(": a title\nyes")), Rules{})
+		clear(first.Ungraded) // what is written grades everybody
 		if diff := cmp.Diff(first, second); diff != "" {
 			t.Fatal(err, diff)
 		}
