@@ -5,9 +5,12 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"unicode"
 
 	"grange/internal/access"
 	"grange/internal/people"
@@ -17,14 +20,33 @@ import (
 // A file of the register has a line for each period.
 const columns = "reference name email address people login vote status since until paid_until"
 
-// english has the words that a French spreadsheet is likely to have.
+// synonyms are what spreadsheets are likely to have for the names of columns, and for the words in them.
+var synonyms = map[string]string{
+	"name":       "nom last_name surname family_name full_name nom_de_famille nom_complet",
+	"first_name": "prenom given_name firstname",
+	"email":      "courriel e_mail mail email_address e_mail_address adresse_mail adresse_email adresse_e_mail",
+	"address":    "adresse postal_address adresse_postale",
+	"people":     "personnes",
+	"login":      "identifiant",
+	"status":     "statut",
+	"since":      "depuis joined member_since membre_depuis date_d_entree",
+	"until":      "fin left date_de_sortie",
+	"paid_until": "echeance",
+	"born":       "birthday birth_date date_of_birth naissance date_de_naissance", // dates that are safely left out
+	"member":     "membre", "user": "usager", "yes": "oui", "no": "non", "total": "totaux sum somme",
+}
+
 func english(word string) string {
-	word = strings.Join(strings.Fields(phrase.Fold(word)), "_")
-	return cmp.Or(map[string]string{
-		"nom": "name", "prenom": "first_name", "last_name": "name", "courriel": "email", "e-mail": "email", "mail": "email",
-		"adresse": "address", "personnes": "people", "identifiant": "login", "statut": "status", "depuis": "since",
-		"fin": "until", "echeance": "paid_until", "membre": "member", "usager": "user", "oui": "yes", "non": "no",
-	}[word], word)
+	isGap := func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune("-'’", r) }
+	simple := strings.Join(strings.FieldsFunc(phrase.Fold(word), isGap), "_")
+	for meaning, words := range synonyms {
+		for one := range strings.FieldsSeq(words) {
+			if one == simple {
+				return meaning
+			}
+		}
+	}
+	return cmp.Or(simple, word)
 }
 
 // ExportCSV writes the register for an officer, as ImportCSV reads it.
@@ -53,43 +75,98 @@ func (s *Service) ExportCSV(ctx context.Context, by people.Actor, w io.Writer) e
 	return WriteTable(w, rows)
 }
 
-// ImportCSV has an officer add and change parties, and tells how many lines the file has. An empty cell changes
-// nothing. With a wrong line nothing is imported; an import that broke off can be repeated.
-func (s *Service) ImportCSV(ctx context.Context, by people.Actor, data []byte) (int, error) {
-	rows, err := ReadTable(data)
-	if err = cmp.Or(s.May(by, access.AssociationKeepRegister), err); err != nil {
-		return 0, err
+// Imported tells what was taken from a file.
+type Imported struct {
+	Lines int
+	// Note names the columns that have something in them and were left out; nil: there are none.
+	Note *phrase.Phrase
+}
+
+// ImportCSV has an officer add and change parties. An empty cell changes nothing. With a wrong line nothing is
+// imported; an import that broke off can be repeated.
+func (s *Service) ImportCSV(ctx context.Context, by people.Actor, data []byte) (Imported, error) {
+	if err := s.May(by, access.AssociationKeepRegister); err != nil {
+		return Imported{}, err
 	}
-	var header []string
-	if len(rows) > 0 {
-		for _, word := range rows[0].Cells {
-			header = append(header, english(word))
-		}
+	file, err := readSheet(data)
+	if err != nil {
+		return Imported{}, err
 	}
-	if !slices.Contains(header, "name") {
-		return 0, Refuse(phrase.New("affairs.columns", strings.ReplaceAll(columns, " ", ", ")))
-	}
-	file := sheet{header, map[string]bool{}}
-	for _, row := range rows[1:] {
-		file.references[file.cells(row)["reference"]] = true
+	done := Imported{Lines: len(file.rows)}
+	if len(file.leftOut) > 0 {
+		done.Note = new(phrase.New("affairs.left-out", fmt.Sprintf("%.500s", strings.Join(file.leftOut, ", "))))
 	}
 	err = s.View(ctx, Affairs, func(t *Step) error {
 		defer clear(t.written)
-		return t.importRows(ctx, file, rows[1:])
+		return t.importRows(ctx, file, file.rows)
 	})
-	for some := range slices.Chunk(rows[1:], (WritesMax-1)/5) {
+	for some := range slices.Chunk(file.rows, (WritesMax-1)/5) {
 		if err == nil {
 			err = s.keep(ctx, by, func(t *Step) error { return t.importRows(ctx, file, some) })
 		}
 	}
-	return len(rows) - 1, err
+	return done, err
 }
 
 // sheet is what each part of an import knows of the whole file.
 type sheet struct {
-	header     []string
+	header     []string // in English
+	rows       []Row    // below it
+	leftOut    []string // columns, as the file calls them
 	references map[string]bool
 }
+
+// readSheet refuses what would put wrong voters on the roll unseen: they could only be taken off again one by one.
+func readSheet(data []byte) (s sheet, _ error) {
+	const titlesMax = 10
+	rows, err := ReadTable(data)
+	top := slices.IndexFunc(rows[:min(len(rows), titlesMax+1)], func(r Row) bool {
+		return slices.ContainsFunc(r.Cells, func(cell string) bool { return english(cell) == "name" })
+	})
+	if top < 0 {
+		return s, cmp.Or(err, Refuse(phrase.New("affairs.columns", strings.ReplaceAll(columns, " ", ", "))))
+	}
+	headings := rows[top].Cells
+	s.rows, s.references = rows[top+1:], map[string]bool{}
+	for _, heading := range headings {
+		s.header = append(s.header, english(heading))
+	}
+	lacks := func(column string) bool { return !slices.Contains(s.header, column) }
+	for i, column := range s.header {
+		has := func(is func(string) bool) bool {
+			return slices.ContainsFunc(s.rows, func(r Row) bool { return i < len(r.Cells) && is(r.Cells[i]) })
+		}
+		heading := fmt.Sprintf("%.40s", cmp.Or(headings[i], strconv.Itoa(i+1)))
+		switch first := slices.Index(s.header, column); {
+		case column == "first_name" || slices.Contains(strings.Fields(columns), column):
+			if first < i {
+				return s, Refuse(phrase.New("affairs.column-twice", headings[first], heading))
+			}
+		case column != "born" && (lacks("since") || lacks("until") || lacks("paid_until")) && has(looksLikeADay):
+			return s, Refuse(phrase.New("affairs.column-of-days", heading))
+		case has(func(cell string) bool { return cell != "" }):
+			s.leftOut = append(s.leftOut, heading)
+		}
+	}
+	for _, row := range s.rows {
+		cells := s.cells(row)
+		s.references[cells["reference"]] = true
+		if cmp.Or(row.Cells[min(len(s.header), len(row.Cells)):]...) != "" {
+			return s, row.Blame(Refuse(phrase.New("affairs.cells")))
+		}
+		if english(cells["name"]) == "total" && cells["first_name"]+cells["email"]+cells["reference"] == "" {
+			return s, row.Blame(Refuse(phrase.New("affairs.total")))
+		}
+	}
+	return s, nil
+}
+
+// dayForm is wider than what ParseDay takes, and narrower than a telephone number with dots.
+var dayForm = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(\d{4}[-/.]\d\d?[-/.]\d\d?|\d\d?[-/.]\d\d?[-/.](\d\d|\d{4}))($|[ T])`)
+})
+
+func looksLikeADay(cell string) bool { return dayForm().MatchString(cell) }
 
 func (s sheet) cells(row Row) map[string]string {
 	cells := map[string]string{}

@@ -14,6 +14,7 @@ import (
 	"grange/internal/catalog"
 	"grange/internal/id"
 	"grange/internal/people"
+	"grange/internal/phrase"
 	"grange/internal/raftgroup"
 	"grange/internal/replica"
 	"grange/internal/store"
@@ -213,4 +214,27 @@ func TestDocumentOfANoteOutlastsItsAuthorsAngerAndOneWithoutANoteIsSwept(t *test
 	b.Must(b.Affairs.Tidy(ctx))
 	b.is("true false", b.has(*notes[0].Document), b.has(*notes[1].Document))
 	b.refused(b.Affairs.AddNote(ctx, eve, g.ID, notes[1]), "not found")
+}
+
+func TestSpreadsheetPutsNobodyOnTheRollUnseen(t *testing.T) {
+	b := newBarn(t)
+	empty := b.csv()
+	for file, why := range map[string]string{
+		"name,Resigned on\nAda,\nBea,31/12/21":        `"Resigned on" has dates`,
+		"name,since,\nAda,2020-01-01,2021-12-31":      `"3" has dates`,
+		"name,E-mail,Courriel\nAda,ada@example.org,":  `"E-mail" and "Courriel" mean the same`,
+		"status,name\nmember,Lovelace, Ada":           "line 2: it has more cells",
+		"name,people\nThe choir,25\nTotal,25":         "line 3: this looks like a total",
+		"Our members\n\nname,since\nAda,next Tuesday": `line 4: "next Tuesday" is no date`,
+	} {
+		b.refused(b.load(file), why)
+	}
+	b.is("true", b.csv() == empty)
+
+	const file = "sep=;\rMembres 2040\rNom;Prénom;Adresse e-mail;Date d’entrée;Date de sortie;Date de naissance;Tél;Note\r" +
+		"Martin;Zoé;zoe@example.org;01/02/2020;30/06/2021;03/04/1990;06.12.34.56.78;\r"
+	done, err := b.Affairs.ImportCSV(t.Context(), b.secretary, []byte(file))
+	b.is("1 These columns are not known, and were left out: Date de naissance, Tél. <nil>",
+		done.Lines, phrase.English().SentenceOr(done.Note, ""), err)
+	b.is("true", strings.HasSuffix(b.csv(), ",Zoé Martin,zoe@example.org,,0,,yes,member,2020-02-01,2021-06-30,\n"))
 }

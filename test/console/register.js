@@ -53,8 +53,9 @@ async function register(ada, bob) {
   await bob.setInputFiles("#file", file("a.csv", "Nom;Depuis;Échéance\nZoé Martin;01/02/2020;31/13/2021"));
   await send(bob, "Import");
   await sees(bob, /Line 2: .* is no date/);
-  await bob.setInputFiles("#file", file("a.csv", "Nom;Depuis;Échéance\nZoé Martin;01/02/2020;31/01/2021"));
+  await bob.setInputFiles("#file", file("a.csv", "Nom;Depuis;Échéance;Âge\nZoé Martin;01/02/2020;31/01/2021;40"));
   await send(bob, "Import");
+  await sees(bob, /imported: 1\. .* left out: Âge/);
   await look(bob, "affairs-register");
   for (const who of [/^\s*ada/, "The choir"]) {
     await Promise.all([bob.waitForEvent("load"), bob.locator("#waiting li", { hasText: who }).getByText("Admit").click()]);

@@ -200,8 +200,8 @@ func (s *Server) importMembers(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	n, err := s.o.Affairs.ImportCSV(r.Context(), operator(r), file.Content)
-	return ImportedLines{Imported: n}, err
+	done, err := s.o.Affairs.ImportCSV(r.Context(), operator(r), file.Content)
+	return ImportedLines{Imported: done.Lines, Warning: phrase.English().SentenceOr(done.Note, "")}, err
 }
 
 func (s *Server) exportMembers(r *http.Request) (any, error) {

@@ -13,6 +13,7 @@ import (
 	"grange/internal/association"
 	"grange/internal/calendar"
 	"grange/internal/people"
+	"grange/internal/phrase"
 )
 
 // ourAffairs is what it takes to ask for these pages. What takes an office is for package association to decide.
@@ -73,6 +74,11 @@ func (a *affairs) May(action string) bool {
 // Money writes an amount.
 func (a *affairs) Money(c association.Cents) string {
 	return c.In(a.call.language.phrases(), a.Currency)
+}
+
+// Sentence puts a phrase into her words; nil is none.
+func (a *affairs) Sentence(p *phrase.Phrase) string {
+	return a.call.language.phrases().SentenceOr(p, "")
 }
 
 // Date writes a day.

@@ -75,9 +75,6 @@ func asTreasurer(handle func(*call, *ledger) error) func(*call) error {
 // Name is that of an account.
 func (l *ledger) Name(a books.Account) string { return a.Name(l.language) }
 
-// Sentence is "" for nil.
-func (l *ledger) Sentence(p *phrase.Phrase) string { return l.language.SentenceOr(p, "") }
-
 // accountGroup is a class of accounts in a menu.
 type accountGroup struct {
 	Label   string

@@ -25,7 +25,10 @@ var registerRoutes = []*route{
 
 const registerPage = 200
 
-func showRegister(c *call, a *affairs) error {
+func showRegister(c *call, a *affairs) error { return showRegisterAfter(c, a, nil) }
+
+// showRegisterAfter also tells what an import has done, if there was one.
+func showRegisterAfter(c *call, a *affairs, imported *association.Imported) error {
 	all, err := a.service.Register(c.ctx, c.actor())
 	day, wrong := association.OptionalDay(c.param("day"))
 	if err = cmp.Or(err, wrong); err != nil {
@@ -36,10 +39,11 @@ func showRegister(c *call, a *affairs) error {
 		Query          string
 		Figures        map[association.Status]association.Figures
 		Waiting, Found []*association.Party
-		Next, Imported int
+		Next           int
+		Imported       *association.Imported
 		// Voices are the names of the members for which each login votes.
 		Voices map[string][]string
-	}{Day: cmp.Or(day, a.Today), Query: c.param("q"), Imported: c.position("done")}
+	}{Day: cmp.Or(day, a.Today), Query: c.param("q"), Imported: imported}
 	p.Figures, p.Voices = association.Count(all, p.Day), map[string][]string{}
 	for _, one := range all {
 		if one.Person != "" && one.Is(association.Member, a.Today) && !one.NoVote {
@@ -72,8 +76,11 @@ func importRegister(c *call, a *affairs) error {
 		return err
 	}
 	return c.receiveFile(association.CSVMax, func(data []byte) error {
-		n, err := a.service.ImportCSV(c.ctx, c.actor(), data)
-		return c.saved(withQuery("/register", "done", n), err)
+		done, err := a.service.ImportCSV(c.ctx, c.actor(), data)
+		if err != nil {
+			return err
+		}
+		return showRegisterAfter(c, a, &done)
 	})
 }
 

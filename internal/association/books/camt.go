@@ -14,7 +14,10 @@ import (
 
 // camtEntry is the element Ntry of camt.053 (ISO 20022). Later versions have the state and the names one level deeper.
 type camtEntry struct {
-	Amount    string `xml:"Amt"`
+	Amount struct {
+		Text     string `xml:",chardata"`
+		Currency string `xml:"Ccy,attr"`
+	} `xml:"Amt"`
 	Direction string `xml:"CdtDbtInd"`
 	State     struct {
 		Text string `xml:",chardata"`
@@ -96,7 +99,7 @@ func readCAMT(text string) (*statement, error) {
 
 func (s *statement) addCAMT(number int, e *camtEntry) error {
 	day, err := parseDay(fmt.Sprintf("%.10s", oneLine(e.Day+e.Time)))
-	amount, failure := camtAmount(e.Amount, e.Direction)
+	amount, failure := camtAmount(e.Amount.Text, e.Direction)
 	l := Line{Number: number, Day: day, Amount: amount, Text: oneLine(e.Text), reference: e.Reference}
 	if len(e.Details) == 1 {
 		who := e.Details[0].From
@@ -106,5 +109,5 @@ func (s *statement) addCAMT(number int, e *camtEntry) error {
 		l.Text, l.Who = oneLine(e.Text+" "+strings.Join(e.Details[0].Texts, " ")), oneLine(who.Name+who.Deeper)
 	}
 	s.lines = append(s.lines, l)
-	return cmp.Or(err, failure)
+	return cmp.Or(err, failure, s.isIn(e.Amount.Currency))
 }

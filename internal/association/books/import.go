@@ -250,7 +250,7 @@ func (b Books) propose(ctx context.Context, l *ledger, s *statement, account Acc
 	}
 	named := b.categories(l)
 	account, err := named.account(account)
-	if err != nil || len(s.lines) == 0 {
+	if err = cmp.Or(err, s.checkCurrency(l.Settings)); err != nil || len(s.lines) == 0 {
 		return nil, err
 	}
 	parties, err := l.Parties(ctx)

@@ -52,10 +52,11 @@ func (l *Line) wording() wording { return wordingOf(l.Text + " " + l.Who) }
 
 // statement is a file that was read.
 type statement struct {
-	origin  origin
-	lines   []Line
-	account string // as the bank calls it
-	signed  bool   // some amount has a plus or a minus
+	origin   origin
+	lines    []Line
+	account  string // as the bank calls it
+	currency string // see currencyCode; "": the file does not say
+	signed   bool   // some amount has a plus or a minus
 	// unattended: nobody looks at the lines before they are booked.
 	unattended bool
 	// balance is what the account had at the end of balanceDay; "": the file does not say.
@@ -109,7 +110,7 @@ func readOFX(text string) (*statement, error) {
 		return nil, association.Refuse(phrase.New("books.format"))
 	}
 	parts := strings.Split(text, "<STMTTRN>")
-	s, number := &statement{origin: fromOFX}, 1
+	s, number := &statement{origin: fromOFX, currency: currencyCode(ofxValue(text, "CURDEF"))}, 1
 	for i, part := range parts[1:] {
 		number += strings.Count(parts[i], "\n")
 		part, _, _ = strings.Cut(part, "</STMTTRN>")
@@ -261,6 +262,9 @@ func (s *statement) addRow(h header, number int, cells []string) (err error) {
 		return amount
 	}
 	l := Line{Number: number, Text: oneLine(cell(textNames) + " " + cell("informations complementaires"))}
+	if err := s.isIn(cell("currency,devise,wahrung")); err != nil {
+		return err
+	}
 	l.Who = cell(whoNames)
 	if l.Day, err = parseDay(cell(dayNames)); h.has(amountNames) {
 		l.Amount = cents(cell(amountNames))

@@ -7,6 +7,9 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
+
+	"grange/internal/association"
+	"grange/internal/mailbox/mailboxtest"
 )
 
 const bankCAMT = `<?xml version="1.0" encoding="ISO-8859-1"?>
@@ -106,4 +109,26 @@ func TestFilesOfSeveralAccountsOrOfAnotherKindAreRefused(t *testing.T) {
 	w.listRefused(bankCAMT[:len(bankCAMT)-20], "not understood")
 	w.listRefused("Référence commande;Date de la commande;Statut de la commande;Tarif;Montant tarif", "export of payments")
 	w.listRefused(strings.Repeat(",", FileMax), "more than")
+}
+
+func TestFrancsAreNotBookedAsEuros(t *testing.T) {
+	w := newWorld(t)
+	preview := func(file string) error { return failure(w.books.Preview(t.Context(), []byte(file), Bank)) }
+	ofx := strings.Replace(bankOFX, "<OFX>", "<OFX><CURDEF>EUR\n", 1)
+	for _, euros := range []string{bankCAMT, ofx, filesOfBanks["Société Générale"]} {
+		francs := strings.ReplaceAll(euros, "EUR", "CHF")
+		for books, want := range map[string][2]bool{"€": {true, false}, "CHF": {false, true}, "Fr.": {false, true}} {
+			w.Must(w.Affairs.SetProfile(t.Context(), mailboxtest.Operator,
+				association.Profile{Name: "Barn", Currency: books, Zone: "UTC", FirstMonth: 1}))
+			for i, file := range []string{euros, francs} {
+				if want[i] {
+					w.Must(preview(file))
+				} else {
+					w.refused(preview(file), "the books are in "+books)
+				}
+			}
+		}
+	}
+	w.refused(preview(strings.Replace(bankCAMT, `"EUR">2.5`, `"USD">2.5`, 1)), "in EUR and in USD")
+	w.listRefused("date,text,amount,category,currency\n2022-01-02,a,1,756,EUR\n2022-01-02,b,1,756,usd", "line 3")
 }
