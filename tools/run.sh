@@ -101,6 +101,8 @@ Grange serves S3 on $url, with its data in $dir/data. Ctrl-C stops it.
     curl -u me -T README.md http://$dav/files/$GRANGE_BUCKET/
     sftp sftp://me@$sftp
 
+  Members, votes and books: turn them on in the console, under "Who does what" (docs/association.md)
+
   K2V, small values for programs: http://$k2v (docs/k2v.md)
 
   The console, for your files, sites and friends: http://localhost:${pages##*:}

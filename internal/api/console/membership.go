@@ -111,19 +111,29 @@ func sendReceipt(c *call, a *affairs) error {
 		func(w io.Writer) error { return a.WriteReceipt(w, c.language.phrases(), p, c.param("payment")) })
 }
 
-// exportMembership adds what the register says of her to the archive of all her data.
+// exportMembership adds what the register and the votes say of her to the archive of all her data.
 func (c *call) exportMembership(archive *zip.Writer) error {
 	a, err := c.Affairs()
 	if a == nil || !a.On {
 		return err
 	}
-	hers, err := a.service.PartiesOf(c.ctx, c.person().ID)
-	if len(hers) == 0 {
-		return err
+	add := func(name string, content any) error {
+		file, err := archive.CreateHeader(&zip.FileHeader{Name: name, Modified: c.server.o.Now()})
+		if err != nil {
+			return err
+		}
+		return json.NewEncoder(file).Encode(content)
 	}
-	file, err := archive.CreateHeader(&zip.FileHeader{Name: "membership.json", Modified: c.server.o.Now()})
+	parties, err := a.service.PartiesOf(c.ctx, c.person().ID)
+	if err == nil && len(parties) > 0 {
+		err = add("membership.json", parties)
+	}
 	if err != nil {
 		return err
 	}
-	return json.NewEncoder(file).Encode(hers)
+	parts, err := c.server.votes.Parts(c.ctx, c.person())
+	if len(parts) == 0 {
+		return err
+	}
+	return add("votes.json", parts)
 }
