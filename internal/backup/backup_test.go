@@ -15,6 +15,7 @@ import (
 	"grange/internal/block"
 	"grange/internal/catalog"
 	"grange/internal/id"
+	"grange/internal/index/item"
 	"grange/internal/kms"
 	"grange/internal/seal"
 	"grange/internal/store"
@@ -306,5 +307,37 @@ func TestABucketThatTakesLongIsBackedUpAsOfOneMomentNevertheless(t *testing.T) {
 	}
 	if breaks > 1 {
 		t.Errorf("the objects are of %d moments: %v", breaks+1, numbers)
+	}
+}
+
+// A look at the journal or at the books of a new node makes their buckets.
+func TestALookAtTheNewStoreDoesNotKeepEverythingFromComingBack(t *testing.T) {
+	t.Parallel()
+	system := func(w *world, name string) *catalog.Bucket {
+		b, err := w.Store.SystemBucket(t.Context(), catalog.SystemBucket+name)
+		w.must(err)
+		return b
+	}
+	dir := t.TempDir()
+	from := newWorld(t, storetest.New(t), dir).init()
+	from.write(system(from, "books"), "2022", "1", []byte("dues"), item.Condition{})
+	from.backup()
+
+	looked := empty(t, dir)
+	system(looked, "books")
+	system(looked, "journal")
+	looked.restore(backup.RestoreOptions{})
+	if stats, err := looked.Stats(t.Context(), system(looked, "books")); err != nil || stats.Items != 1 {
+		t.Errorf("restored: got %+v, %v", stats, err)
+	}
+
+	used := empty(t, dir)
+	untouched := system(used, "books")
+	used.write(system(used, "journal"), "today", "1", []byte("ada came"), item.Condition{})
+	if _, err := used.job().Restore(t.Context(), backup.RestoreOptions{}); !errors.Is(err, backup.ErrNotEmpty) {
+		t.Errorf("into a store that was used: got %v", err)
+	}
+	if system(used, "books").ID != untouched.ID {
+		t.Error("the refused restore has deleted a bucket")
 	}
 }

@@ -185,6 +185,12 @@ func (r *restore) claim(ctx context.Context) error {
 	} else if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 		return err
 	}
+	if err := r.o.Store.ResetIfUnused(ctx); err != nil {
+		return err
+	}
+	if v, err = r.o.Catalog.Read(ctx); err != nil {
+		return err
+	}
 	buckets, _, err := v.Buckets(catalog.Page{Max: 1})
 	if err != nil {
 		return err

@@ -45,6 +45,38 @@ func (s *Store) SystemBucket(ctx context.Context, name string) (*catalog.Bucket,
 	return &made, err
 }
 
+// ResetIfUnused deletes the cluster's own buckets and their account, if there are no other buckets and all of them are
+// empty: a mere look at a service makes its bucket. Otherwise it changes nothing.
+func (s *Store) ResetIfUnused(ctx context.Context) error {
+	const systemBucketsMax = 100
+	v, err := s.catalog.Read(ctx)
+	if err != nil {
+		return err
+	}
+	account, err := v.AccountByName(systemAccount)
+	if errors.Is(err, catalog.ErrNotFound) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	buckets, more, err := v.Buckets(catalog.Page{Max: systemBucketsMax})
+	if err != nil || more != "" {
+		return err
+	}
+	for _, b := range buckets {
+		stats, err := s.Stats(ctx, &b)
+		if err != nil || b.Account != account.ID || stats.Versions+stats.Items+stats.Uploads > 0 {
+			return err
+		}
+	}
+	for _, b := range buckets {
+		if err := s.DeleteBucket(ctx, &b); err != nil { // its index refuses if something has come meanwhile
+			return err
+		}
+	}
+	return s.catalog.DeleteAccount(ctx, account.ID)
+}
+
 // RestoreSetting is in the catalog while everything is restored, and names the backup.
 const RestoreSetting = "backup/restore"
 
