@@ -27,7 +27,7 @@ func (t *Tree) NoteReplacing(ctx context.Context, was *Info) error {
 	if was == nil || was.Size == 0 || was.replacing {
 		return nil
 	}
-	if err := t.mark(ctx, was, replacingKey, "1"); !errors.Is(err, format.ErrNotYet) {
+	if err := t.mark(ctx, was, map[string]string{replacingKey: "1"}); !errors.Is(err, format.ErrNotYet) {
 		return err
 	}
 	return nil

@@ -48,6 +48,7 @@ type Info struct {
 	placeholder bool
 	replacing   bool
 	movingTo    string
+	movingOver  string
 }
 
 // Unchanged is the condition that a file is still as it was found. For nil it is that there still is none.
@@ -76,7 +77,8 @@ func (f *Files) Buckets(ctx context.Context, p *people.Person) (all []*Info, err
 func (t *Tree) info(e *object.ListEntry) *Info {
 	v := object.Version{Modified: cmp.Or(e.Modified, t.Bucket.Created), Meta: *cmp.Or(e.Meta, &object.Meta{})}
 	i := &Info{Path: e.Key[len(t.root):], Modified: Changed(&v), Stored: v.Modified, Properties: v.Meta.Properties}
-	i.movingTo, i.replacing = v.Meta.User[movingKey], v.Meta.User[replacingKey] != ""
+	i.movingTo, i.movingOver = v.Meta.User[movingKey], v.Meta.User[movingOverKey]
+	i.replacing = v.Meta.User[replacingKey] != ""
 	if !IsFolder(i.Path) {
 		i.Size, i.ETag, i.MediaType, i.version = e.Size, e.ETag, v.Meta.Headers["content-type"], e.ID
 		i.placeholder = e.Size == 0 && v.Meta.User[placeholderKey] != ""
@@ -171,15 +173,15 @@ func (t *Tree) MakeFolder(ctx context.Context, path string) error {
 	if err := t.MayMake(ctx, path); err != nil {
 		return err
 	}
-	return t.putFolder(ctx, path+"/")
+	return t.putFolder(ctx, path+"/", absent)
 }
 
-func (t *Tree) putFolder(ctx context.Context, folder string) error {
+func (t *Tree) putFolder(ctx context.Context, folder string, c object.Condition) error {
 	if err := t.mayWrite(folder); err != nil {
 		return err
 	}
 	_, err := t.store.PutObject(ctx, t.Bucket, store.PutOptions{
-		Key: t.root + folder, Meta: t.meta(Source{Path: folder}), Condition: t.holding(absent), Encryption: t.encryption(),
+		Key: t.root + folder, Meta: t.meta(Source{Path: folder}), Condition: t.holding(c), Encryption: t.encryption(),
 	})
 	if errors.Is(err, store.ErrPrecondition) {
 		return ErrExists
@@ -194,7 +196,7 @@ func (t *Tree) keepFolder(ctx context.Context, folder string) error {
 	}
 	page, err := t.store.List(ctx, t.Bucket, store.ListOptions{Prefix: t.root + folder, Max: 1})
 	if len(page.Entries) > 0 && page.Entries[0].Key != t.root+folder {
-		err = t.putFolder(ctx, folder)
+		err = t.putFolder(ctx, folder, absent)
 	}
 	if errors.Is(err, ErrExists) {
 		return nil
@@ -267,8 +269,8 @@ func (t *Tree) SetProperties(ctx context.Context, path string, d Description) er
 }
 
 // mark sets user metadata, unless Object Lock keeps the version as it is.
-func (t *Tree) mark(ctx context.Context, i *Info, name, value string) error {
-	c := object.SetProperties{Key: t.root + i.Path, User: map[string]string{name: value}}
+func (t *Tree) mark(ctx context.Context, i *Info, user map[string]string) error {
+	c := object.SetProperties{Key: t.root + i.Path, User: user}
 	if !IsFolder(i.Path) {
 		c.Condition = i.Unchanged()
 	}

@@ -9,19 +9,26 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"grange/internal/access"
+	"grange/internal/format"
 	"grange/internal/index/object"
 	"grange/internal/store"
 )
 
-// movingKey is the user metadata of a folder that is being moved: where to. A client repeats a move that broke off.
-// What is at the destination then is the half that has arrived, and must not be cleared away.
-const movingKey = "moving-to"
+const (
+	// movingKey is the user metadata of a folder that is being moved: where to. A client repeats a move that broke off.
+	// Then the destination has the half that has arrived, which must not be cleared away.
+	movingKey = "moving-to"
+	// movingOverKey says the same, and then Transfer.before of the first try.
+	movingOverKey = "moving-over"
+)
 
 // Transfer is a copy or a move of a file, or of a folder with all that is in it. Files go one by one, and each is at
-// its new path before it leaves the old one.
+// its new path before it leaves the old one. What it replaces is written over, and the rest of that is deleted last: so
+// one that fails has taken no file from the destination without putting another in its place.
 type Transfer struct {
 	From string
 	Into *Tree
@@ -36,6 +43,9 @@ type Transfer struct {
 	ETag string
 	// Condition must hold for the file that is replaced.
 	Condition object.Condition
+
+	// before is the last write to Into before the transfer began. What Replace still has from then goes; 0: nothing.
+	before uint64
 }
 
 // Move gives a file or a folder another path. It replaces nothing: that is ErrExists. Earlier versions stay, in the
@@ -53,20 +63,14 @@ func (t *Tree) Move(ctx context.Context, from, to string) error {
 
 // Transfer copies or moves as a drive does. The errors are ErrExists and those of MayMake.
 func (t *Tree) Transfer(ctx context.Context, x *Transfer) error {
-	source, err := t.Stat(ctx, x.From)
-	destination := fmt.Sprintf("%d/%x", x.Into.Bucket.ID, sha256.Sum256([]byte(x.To)))
-	switch err = cmp.Or(err, t.mayTransfer(ctx, x)); {
-	case err != nil:
-	case source == nil:
-		err = ErrNotFound
-	case x.Replace == nil:
-		err = x.Into.MayMake(ctx, x.To)
-	case IsFolder(x.Replace.Path) && source.movingTo == destination:
-	case IsFolder(x.From) || IsFolder(x.Replace.Path):
-		err, x.Replace = x.Into.Delete(ctx, x.Replace.Path), nil
+	if err := t.mayTransfer(ctx, x); err != nil {
+		return err
 	}
+	source, err := t.beginTransfer(ctx, x)
 	if err == nil && x.Move && IsFolder(x.From) {
-		err = cmp.Or(t.keepFolder(ctx, x.From), t.mark(ctx, source, movingKey, destination))
+		err = cmp.Or(t.keepFolder(ctx, x.From), t.mark(ctx, source, map[string]string{
+			movingKey: x.destination(), movingOverKey: fmt.Sprint(x.destination(), " ", x.before),
+		}))
 	}
 	switch {
 	case err != nil:
@@ -77,13 +81,102 @@ func (t *Tree) Transfer(ctx context.Context, x *Transfer) error {
 		if err := t.transferFile(ctx, x, x.From); !errors.Is(err, ErrNotFound) {
 			return err
 		}
-		return x.Into.putFolder(ctx, x.To)
+		if err := x.Into.putFolder(ctx, x.To, x.condition()); err != nil {
+			return err
+		}
+		return x.dropReplaced(ctx)
 	}
 	return t.transferAll(ctx, x)
 }
 
+// beginTransfer finds the source, and what at the destination is to go in the end.
+func (t *Tree) beginTransfer(ctx context.Context, x *Transfer) (source *Info, err error) {
+	clears := x.Replace != nil && (IsFolder(x.From) || IsFolder(x.Replace.Path))
+	if clears {
+		// The same move may be under way in another request. If the source has no mark after this moment, nothing had
+		// arrived before it. So the source is not read as of the beginning of the request.
+		state, err := x.Into.store.State(ctx, x.Into.Bucket)
+		if err != nil || state.Seq == 0 {
+			return nil, cmp.Or(err, format.ErrNotYet)
+		}
+		anew := *t
+		x.before, anew.store, t = state.Seq, t.files.o.Store, &anew
+	}
+	switch source, err = t.Stat(ctx, x.From); {
+	case source == nil:
+		return nil, cmp.Or(err, ErrNotFound)
+	case x.Replace == nil:
+		return source, x.Into.MayMake(ctx, x.To)
+	case !clears:
+		return source, nil
+	case source.movingTo == x.destination():
+		// A mark that tells no place, as those of older programs, leaves nothing to go.
+		x.before, _ = strconv.ParseUint(strings.TrimPrefix(source.movingOver, x.destination()+" "), 10, 64)
+	}
+	return source, x.Into.beginDelete(ctx, x.Replace.Path)
+}
+
+func (x *Transfer) destination() string {
+	return fmt.Sprintf("%d/%x", x.Into.Bucket.ID, sha256.Sum256([]byte(x.To)))
+}
+
+// condition is that on which each file arrives.
+func (x *Transfer) condition() object.Condition {
+	switch {
+	case x.Replace == nil:
+		return absent
+	case IsFolder(x.From):
+		return object.Condition{}
+	case IsFolder(x.Replace.Path):
+		return absent
+	}
+	return x.Condition
+}
+
+// dropReplaced deletes what the destination still has from before the transfer. It is called when all has arrived.
+func (x *Transfer) dropReplaced(ctx context.Context) error {
+	if x.before == 0 {
+		return nil
+	}
+	t := x.Into
+	err := t.walk(ctx, x.Replace.Path, func(some []Entry) error {
+		return together(ctx, len(some), func(ctx context.Context, i int) error {
+			err := t.deleteIfAsOf(ctx, some[i].Path, x.before)
+			if errors.Is(err, store.ErrNoObject) || errors.Is(err, store.ErrPrecondition) {
+				return nil
+			}
+			return err
+		})
+	})
+	if err != nil {
+		return err
+	}
+	return t.unlockAt(ctx, x.Replace.Path)
+}
+
+// deleteIfAsOf deletes a file unless it was written after a place in the order of the bucket's writes.
+func (t *Tree) deleteIfAsOf(ctx context.Context, path string, seq uint64) error {
+	o, err := t.store.Head(ctx, t.Bucket, t.root+path, nil)
+	if o.Close(); err != nil || o.Seq > seq {
+		return err
+	}
+	if err := t.May(access.DeleteObject, path); err != nil {
+		return err
+	}
+	return t.deleteFound(ctx, o)
+}
+
+// deleteFound deletes a file if that version still is the present one. Its content does not tell: a move in the other
+// direction may have put the same there.
+func (t *Tree) deleteFound(ctx context.Context, o *store.Object) error {
+	_, err := t.store.DeleteObject(ctx, t.Bucket, store.DeleteOptions{
+		Key: o.Key, Owner: t.Bucket.Account, Condition: t.holding(object.Condition{IfMatch: []string{o.ETag}, IfSeq: o.Seq}),
+	})
+	return err
+}
+
 func (t *Tree) mayTransfer(ctx context.Context, x *Transfer) error {
-	overlaps := within(x.To, x.From) || x.Replace != nil && within(x.From, x.Replace.Path)
+	overlaps := within(x.To, x.From) || x.Replace != nil && (within(x.From, x.Replace.Path) || within(x.From, x.To))
 	if IsFolder(x.From) != IsFolder(x.To) || overlaps && x.Into.Bucket.ID == t.Bucket.ID || x.Move && x.From == "" {
 		return ErrPath
 	}
@@ -114,17 +207,23 @@ func (t *Tree) transferAll(ctx context.Context, x *Transfer) error {
 			return err
 		}
 	}
-	itself := false // goes last, so that a folder keeps its mark until all else has gone
+	found, itself := false, false // which goes last, so that a folder keeps its mark until all else is done
 	err := t.walk(ctx, x.From, func(some []Entry) error {
-		if some[0].Path == x.From {
+		if found = true; some[0].Path == x.From {
 			itself, some = true, some[1:]
 		}
 		return together(ctx, len(some), func(ctx context.Context, i int) error {
 			return t.transferFile(ctx, x, some[i].Path)
 		})
 	})
-	if err == nil && itself {
+	switch {
+	case err != nil:
+	case itself:
 		err = t.transferFile(ctx, x, x.From)
+	case found:
+		err = x.dropReplaced(ctx)
+	case x.Replace != nil:
+		err = ErrNotFound
 	}
 	if err != nil || !x.Move {
 		return err
@@ -133,10 +232,7 @@ func (t *Tree) transferAll(ctx context.Context, x *Transfer) error {
 }
 
 func (t *Tree) transferFile(ctx context.Context, x *Transfer, from string) error {
-	to, c := x.To+from[len(x.From):], absent
-	if x.Replace != nil {
-		c = x.Condition
-	}
+	to, c := x.To+from[len(x.From):], x.condition()
 	err := x.Into.May(access.PutObject, to)
 	if err == nil && x.Move {
 		err = t.May(access.DeleteObject, from)
@@ -163,14 +259,13 @@ func (t *Tree) transferFile(ctx context.Context, x *Transfer, from string) error
 	case err == nil && leaves && !IsFolder(x.From):
 		err = t.revokeAt(ctx, from)
 	}
+	if err == nil && from == x.From { // it is the last to arrive
+		err = x.dropReplaced(ctx)
+	}
 	if err != nil || !x.Move {
 		return err
 	}
-	_, err = t.store.DeleteObject(ctx, t.Bucket, store.DeleteOptions{
-		Key: o.Key, Owner: t.Bucket.Account,
-		// A move in the other direction may have put the same content here.
-		Condition: t.holding(object.Condition{IfMatch: []string{o.ETag}, IfSeq: o.Seq}),
-	})
+	err = t.deleteFound(ctx, o)
 	if err == nil && !o.ID.IsNull() && leaves { // else it would count twice for the quota
 		err = t.delete(ctx, access.DeleteObjectVersion, []Entry{{Path: from, Version: o.ID}})
 	}
@@ -190,7 +285,7 @@ func (t *Tree) metaOfCopy(from *store.Object, to string) object.Meta {
 		}
 	}
 	maps.Copy(m.User, from.Meta.User)
-	for _, mark := range []string{placeholderKey, movingKey, replacingKey} {
+	for _, mark := range []string{placeholderKey, movingKey, movingOverKey, replacingKey} {
 		delete(m.User, mark)
 	}
 	m.Tags, m.Properties = from.Meta.Tags, from.Meta.Properties
