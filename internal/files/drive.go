@@ -45,7 +45,7 @@ type Info struct {
 	Properties map[string]string
 
 	version     id.Version
-	placeholder bool
+	placeholder string
 	replacing   bool
 	movingTo    string
 	movingOver  string
@@ -81,7 +81,9 @@ func (t *Tree) info(e *object.ListEntry) *Info {
 	i.replacing = v.Meta.User[replacingKey] != ""
 	if !IsFolder(i.Path) {
 		i.Size, i.ETag, i.MediaType, i.version = e.Size, e.ETag, v.Meta.Headers["content-type"], e.ID
-		i.placeholder = e.Size == 0 && v.Meta.User[placeholderKey] != ""
+		if e.Size == 0 {
+			i.placeholder = v.Meta.User[placeholderKey]
+		}
 	}
 	return i
 }

@@ -16,6 +16,8 @@ const (
 	// placeholderKey is the user metadata of an empty file that a drive has made. Finder and Explorer make one before
 	// they send a file's content.
 	placeholderKey = "placeholder"
+	// Its value tells whether the name was new, or a file had it.
+	placeholderNew, placeholderOver = "1", "over"
 	// placeholderLasts is for how long such a file is taken as the beginning of the next upload to its path.
 	placeholderLasts = time.Hour
 
@@ -58,8 +60,14 @@ func (t *Tree) metaOf(s *Saving) object.Meta {
 	if s.Was != nil {
 		m.Properties = s.Was.Properties
 	}
-	if s.Size == 0 {
-		m.User[placeholderKey] = "1"
+	switch {
+	case s.Size != 0:
+	case s.Was == nil:
+		m.User[placeholderKey] = placeholderNew
+	case t.IsPlaceholder(s.Was):
+		m.User[placeholderKey] = s.Was.placeholder
+	default:
+		m.User[placeholderKey] = placeholderOver
 	}
 	return m
 }
@@ -73,12 +81,16 @@ func (t *Tree) Save(ctx context.Context, s *Saving, body io.Reader) (etag string
 
 // IsPlaceholder tells whether a file is an empty one that a drive has made a short while ago. It may be nil.
 func (t *Tree) IsPlaceholder(i *Info) bool {
-	return i != nil && i.placeholder && t.files.o.Now().Sub(i.Stored) < placeholderLasts
+	return i != nil && i.placeholder != "" && t.files.o.Now().Sub(i.Stored) < placeholderLasts
 }
 
 // DropPlaceholder deletes that version for good. It is called when the content that it stood for has come, or has
-// failed to. If that does not work, an empty file or version stays.
+// failed to. If that does not work, an empty file or version stays. So does one that has replaced a file where no
+// versions are kept: that file would not come back, and its name, its properties and its links would lose their place.
 func (t *Tree) DropPlaceholder(ctx context.Context, i *Info) {
+	if i.placeholder == placeholderOver && i.version.IsNull() {
+		return
+	}
 	if t.May(access.DeleteObjectVersion, i.Path) == nil {
 		_, _ = t.store.DeleteObject(context.WithoutCancel(ctx), t.Bucket, store.DeleteOptions{
 			Key: t.root + i.Path, VersionID: &i.version, Condition: t.holding(i.Unchanged()),

@@ -89,3 +89,20 @@ func TestRepeatedMoveFinishesAnOverwrite(t *testing.T) {
 	c.do(204, "MOVE more/a", "", to("adas/b"))
 	c.Stores("b/= b/f=1 b/later=2 [b/old=0]")
 }
+
+func TestBrokenOverwriteByFinderLeavesAFile(t *testing.T) {
+	c := newClient(t)
+	c.agent = "WebDAVFS/3.0.0"
+	overwrite := func(name string) {
+		c.do(201, "PUT adas/"+name, "old")
+		c.do(204, "PUT adas/"+name, "")
+		c.stream(400, "PUT adas/"+name, broken("half"), "X-Expected-Entity-Length: 8")
+	}
+	overwrite("kept")
+	c.withoutTrash()
+	overwrite("lost") // to the empty file, which was acknowledged
+	c.do(201, "PUT adas/new", "")
+	c.do(204, "PUT adas/new", "")
+	c.stream(400, "PUT adas/new", broken("half"), "X-Expected-Entity-Length: 8")
+	c.Stores("kept=old lost=")
+}
