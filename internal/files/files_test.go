@@ -16,6 +16,8 @@ import (
 
 	"grange/internal/access"
 	"grange/internal/admission"
+	"grange/internal/index/engine"
+	"grange/internal/index/object"
 	"grange/internal/password"
 	"grange/internal/people"
 	"grange/internal/store"
@@ -28,6 +30,8 @@ type world struct {
 	*Files
 	ada    *people.Person
 	passed time.Duration
+	// tick is called whenever Files look at the clock, as they do before each thing that they ask leave for.
+	tick func()
 }
 
 var (
@@ -37,10 +41,10 @@ var (
 
 func newWorld(t *testing.T, paths ...string) *world {
 	t.Parallel()
-	w, parts, hasher := &world{T: t}, storetest.New(t), password.NewHasher(0)
+	w, parts, hasher := &world{T: t, tick: func() {}}, storetest.New(t), password.NewHasher(0)
 	now := func() time.Time { return time.Now().Add(w.passed) }
 	w.Files = New(Options{
-		Store: parts.Store, Passwords: hasher, Now: now,
+		Store: parts.Store, Passwords: hasher, Now: func() time.Time { w.tick(); return now() },
 		People: people.New(people.Options{Store: parts.Store, Catalog: parts.Catalog, Passwords: hasher, Now: now}),
 	})
 	var err error
@@ -157,9 +161,49 @@ func TestDeletedFilesComeBackUntilTheTrashIsEmptied(t *testing.T) {
 	w.is(w.tree().Undelete(ctx, "a"), nil)
 	w.is(w.tree().EmptyTrash(ctx), nil)
 	w.lists("")(w.tree().Trash(ctx, "", ""))
-	w.is(w.tree().Undelete(ctx, "d/"), nil)
+	w.is(w.tree().Undelete(ctx, "d/"), ErrNotFound)
 	w.holds(w.tree(), "a=a")
 	w.is(errors.Join(w.tree().Delete(ctx, "a"), w.tree().EmptyTrash(ctx), w.tree().Remove(ctx)), nil)
+}
+
+// Either of the two comes in the midst of the other, at each of its steps in turn.
+func TestRestoreThatWasAcknowledgedOutlastsEmptyingTheTrash(t *testing.T) {
+	w, ctx := newWorld(t), t.Context()
+	var restored error
+	both := []func(*Tree){
+		func(t *Tree) { w.is(t.EmptyTrash(ctx), nil) },
+		func(t *Tree) { restored = t.Undelete(ctx, "a") },
+	}
+	for outer := range both {
+		for step, left := 1, 0; left <= 0; step++ {
+			w.is(errors.Join(w.put(w.tree(), "a", "a"), w.tree().EmptyTrash(ctx), w.tree().Delete(ctx, "a")), nil)
+			left, w.tick = step, func() {
+				if left--; left == 0 {
+					both[1-outer](w.tree())
+				}
+			}
+			both[outer](w.tree())
+			if w.tick = func() {}; left <= 0 && restored == nil {
+				w.holds(w.tree(), "a=a")
+			} else if left <= 0 {
+				w.is(restored, ErrNotFound)
+			}
+		}
+	}
+}
+
+func TestEmptyingTheTrashTakesVersionsWithTagsAndWithoutIDs(t *testing.T) {
+	w, ctx := newWorld(t, "b"), t.Context()
+	s, b := w.o.Store, w.tree().Bucket
+	tagged := store.PutOptions{Key: "c", Meta: object.Meta{Tags: []object.Tag{{Key: "k", Value: "v"}}}}
+	w.is(errors.Join(second(s.PutObject(ctx, b, tagged)), w.put(w.tree(), "c", "3")), nil)
+	w.is(s.SetVersioning(ctx, b, engine.Suspended), nil)
+	w.is(errors.Join(w.put(w.tree(), "a", "0"), w.tree().Delete(ctx, "b"), w.tree().KeepDeleted(ctx)), nil)
+	w.is(errors.Join(w.put(w.tree(), "a", "1"), w.tree().EmptyTrash(ctx)), nil)
+	w.holds(w.tree(), "a=1 c=3")
+	if stats, err := s.Stats(ctx, b); stats.Versions != 3 || err != nil {
+		t.Errorf("got %d versions, %v, want two files and a marker", stats.Versions, err)
+	}
 }
 
 func TestFolderOfManyPagesGoesAndComesBackWhole(t *testing.T) {

@@ -179,44 +179,72 @@ func (t *Tree) Trash(ctx context.Context, folder, after string) (page Page, err 
 	return page, err
 }
 
-// deleteVersions deletes for good those versions of a file, or below a folder, that are chosen.
-func (t *Tree) deleteVersions(ctx context.Context, path string, chosen func(*object.ListEntry) bool) error {
+// inBatches walks the versions of a file, or below a folder, and has those that are chosen deleted, some at a time.
+func inBatches[T any](
+	ctx context.Context, t *Tree, path string, choose func(*object.ListEntry) (T, bool), remove func([]T) error,
+) error {
 	// Without a trash, versions have no ids of their own: one that was listed may be another by now.
 	if kept, err := t.HasTrash(ctx); !kept {
 		return cmp.Or(err, ErrDenied)
 	}
-	var some []Entry
+	var some []T
 	err := t.walkVersions(ctx, path, "", func(e *object.ListEntry) (err error) {
 		if len(some) == listMax {
-			some, err = nil, t.delete(ctx, access.DeleteObjectVersion, some)
+			some, err = nil, remove(some)
 		}
-		if chosen(e) {
-			some = append(some, t.entry(e))
+		if one, chosen := choose(e); chosen {
+			some = append(some, one)
 		}
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	return t.delete(ctx, access.DeleteObjectVersion, some)
+	return remove(some)
 }
 
-// Undelete brings back a file, or all that was deleted below a folder.
+// Undelete brings back a file, or all that was deleted below a folder. It is ErrNotFound if nothing is there then: the
+// trash may have been emptied meanwhile.
 func (t *Tree) Undelete(ctx context.Context, path string) error {
+	if err := t.dropMarkers(ctx, path); err != nil {
+		return err
+	}
+	if err := t.isFree(ctx, path); !errors.Is(err, ErrExists) {
+		return cmp.Or(err, ErrNotFound)
+	}
+	return nil
+}
+
+// dropMarkers deletes the delete markers that hide a file, or what is below a folder.
+func (t *Tree) dropMarkers(ctx context.Context, path string) error {
 	hidden := "" // the key of which only markers have come so far
-	return t.deleteVersions(ctx, path, func(e *object.ListEntry) bool {
+	return inBatches(ctx, t, path, func(e *object.ListEntry) (Entry, bool) {
 		if !e.DeleteMarker {
 			hidden = ""
 		} else if e.Latest {
 			hidden = e.Key
 		}
-		return e.Key == hidden
-	})
+		return t.entry(e), e.Key == hidden
+	}, func(some []Entry) error { return t.delete(ctx, access.DeleteObjectVersion, some) })
 }
 
-// EmptyTrash deletes for good all that takes room and is no present file: deleted files, and earlier versions.
+// EmptyTrash deletes for good all that takes room and is no present file: deleted files, and earlier versions. A file
+// that is brought back meanwhile stays.
 func (t *Tree) EmptyTrash(ctx context.Context) error {
-	return t.deleteVersions(ctx, "", func(e *object.ListEntry) bool { return !e.Latest })
+	var newest id.Version
+	return inBatches(ctx, t, "", func(e *object.ListEntry) (store.Earlier, bool) {
+		if e.Latest {
+			newest = e.ID
+		}
+		return store.Earlier{Key: e.Key, Version: e.ID, Newest: newest}, !e.Latest
+	}, func(some []store.Earlier) error {
+		for _, e := range some {
+			if err := t.May(access.DeleteObjectVersion, e.Key[len(t.root):]); err != nil {
+				return err
+			}
+		}
+		return t.store.DeleteEarlier(ctx, t.Bucket, some)
+	})
 }
 
 // Remove deletes the bucket. It is store.ErrNotEmpty while there is a file, in the trash too.
@@ -232,7 +260,7 @@ func (t *Tree) Remove(ctx context.Context) error {
 		return nil
 	})
 	if err == nil && markers {
-		err = t.Undelete(ctx, "") // which takes the markers away
+		err = t.dropMarkers(ctx, "")
 	}
 	if err != nil {
 		return err
