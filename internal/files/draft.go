@@ -260,6 +260,9 @@ func (d *Draft) Commit(ctx context.Context) (etag string, err error) {
 			}
 			etag, err = d.parts.finish(ctx, t, rest, d.size-d.parts.size, s.Condition)
 		}
+		if err == nil && s.Was == nil {
+			t.noteSaved(ctx, s.Path)
+		}
 		if err == nil && !d.Modified.Equal(s.Modified) { // the file is saved, whatever becomes of its date
 			_ = t.SetProperties(ctx, s.Path, Description{Modified: d.Modified, Condition: (&Info{ETag: etag}).Unchanged()})
 		}

@@ -299,6 +299,9 @@ func TestLinkEnds(t *testing.T) {
 		"in time":         func(w *world) error { w.passed = 2 * time.Hour; return nil },
 		"with its file":   func(w *world) error { return w.tree().Delete(w.Context(), "d/") },
 		"when that moves": func(w *world) error { return w.tree().Move(w.Context(), "d/a", "b") },
+		"when that is renamed like a backup in the console": func(w *world) error {
+			return w.tree().Move(w.Context(), "d/a", "d/a.bak")
+		},
 		"with its maker": func(w *world) error {
 			return second(w.o.People.SetState(w.Context(), operator, w.ada.ID, people.Suspended))
 		},

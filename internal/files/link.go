@@ -42,6 +42,8 @@ const (
 	linksMax    = 500 // of one bucket
 	// PassLasts is how long a visitor need not give the password again, and can go on with an upload.
 	PassLasts = 7 * 24 * time.Hour
+	// saveLasts is how long an editor may take to write a file after it has set the old one aside.
+	saveLasts = 15 * time.Minute
 )
 
 // Link lets people without an account read a file or a folder, or send files into a folder. It never gives more than
@@ -54,6 +56,8 @@ type Link struct {
 	Maker   string    `json:"maker"` // id of the person
 	Created time.Time `json:"created"`
 	Ends    time.Time `json:"ends"`
+	// EndsIfSaved is set while its file is set aside, and Ends is near: it is what that becomes if a new file comes.
+	EndsIfSaved time.Time `json:"ends_if_saved,omitzero"`
 	// UploadMax is how many bytes visitors may send in all. Then they see nothing. 0: they read.
 	UploadMax int64 `json:"upload_max,omitempty"`
 	Uploaded  int64 `json:"uploaded,omitempty"`
@@ -175,6 +179,54 @@ func (t *Tree) Revoke(ctx context.Context, chosen func(*Link) bool) error {
 // revokeAt ends the links to a file, or to a folder and into it. Else they would show whatever gets that name later.
 func (t *Tree) revokeAt(ctx context.Context, path string) error {
 	return t.Revoke(ctx, func(l *Link) bool { return within(l.Path, path) })
+}
+
+// awaitSave has the links to a file that is set aside end soon, unless noteSaved follows. It may have been renamed by
+// hand, and then they must not show whatever gets its name next week.
+func (t *Tree) awaitSave(ctx context.Context, path string) error {
+	soon := t.files.o.Now().Add(saveLasts)
+	return t.changeLinks(ctx, path, func(l *Link) bool {
+		if !l.Ends.After(soon) {
+			return false
+		}
+		l.Ends, l.EndsIfSaved = soon, cmp.Or(l.EndsIfSaved, l.Ends)
+		return true
+	})
+}
+
+// noteSaved is called when a drive has put a file at a name that was free. The file is saved, whatever becomes of the
+// links that wait for it: if this fails, they end.
+func (t *Tree) noteSaved(ctx context.Context, path string) {
+	_ = t.changeLinks(ctx, path, func(l *Link) bool {
+		if l.EndsIfSaved.IsZero() {
+			return false
+		}
+		l.Ends, l.EndsIfSaved = l.EndsIfSaved, time.Time{}
+		return true
+	})
+}
+
+// changeLinks stores those links to a file that change says it has changed. One that is revoked meanwhile stays so.
+func (t *Tree) changeLinks(ctx context.Context, path string, change func(*Link) bool) error {
+	links, err := t.Links(ctx)
+	links = slices.DeleteFunc(links, func(l *Link) bool { return l.Path != path || !change(l) })
+	if err != nil || len(links) == 0 {
+		return err
+	}
+	all, err := t.files.links(ctx, t.Bucket.ID)
+	for i := 0; err == nil && i < len(links); i++ {
+		key := linkKey(links[i].Code)
+		err = record.Retry(ctx, func() (again bool, err error) {
+			l, revision, err := record.Read[Link](ctx, all, key)
+			if err == nil && change(l) {
+				err = all.Change(ctx, record.Put(key, l, record.AsRead(revision)))
+			} else if errors.Is(err, record.ErrNotFound) {
+				err = nil
+			}
+			return errors.Is(err, store.ErrPrecondition), err
+		})
+	}
+	return err
 }
 
 // Link looks up what a visitor knows.

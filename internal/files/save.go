@@ -76,7 +76,10 @@ func (t *Tree) metaOf(s *Saving) object.Meta {
 func (t *Tree) Save(ctx context.Context, s *Saving, body io.Reader) (etag string, err error) {
 	p := parts{path: s.Path, meta: t.metaOf(s)}
 	defer p.abort(ctx, t)
-	return p.finish(ctx, t, body, s.Size, s.Condition)
+	if etag, err = p.finish(ctx, t, body, s.Size, s.Condition); err == nil && s.Was == nil {
+		t.noteSaved(ctx, s.Path)
+	}
+	return etag, err
 }
 
 // IsPlaceholder tells whether a file is an empty one that a drive has made a short while ago. It may be nil.

@@ -188,10 +188,24 @@ func (t *Tree) mayTransfer(ctx context.Context, x *Transfer) error {
 	return cmp.Or(x.Into.mayWrite(x.To), x.Into.isUnlocked(ctx, x.To, x.Replace == nil))
 }
 
-// setsAside tells whether a move is that of an editor which is about to save: it gives the file the name of a backup,
-// and writes a new one in its place. The file's history and its links stay with its name then.
+// setsAside tells whether a move may be that of an editor which is about to save: it gives the file the name of a
+// backup, and writes a new one in its place. The file's history and its links stay with its name then.
 func (t *Tree) setsAside(x *Transfer) bool {
-	return x.Into.Bucket.ID == t.Bucket.ID && !IsFolder(x.From) && isTemporary(x.To) && !isTemporary(x.From)
+	return t.drive && x.Into.Bucket.ID == t.Bucket.ID && !IsFolder(x.From) && isTemporary(x.To) && !isTemporary(x.From)
+}
+
+// settleLinks sees to the links at both names of a file that has arrived.
+func (t *Tree) settleLinks(ctx context.Context, x *Transfer) error {
+	if x.Into.drive && x.Replace == nil {
+		x.Into.noteSaved(ctx, x.To)
+	}
+	switch {
+	case !x.Move:
+		return nil
+	case t.setsAside(x):
+		return t.awaitSave(ctx, x.From)
+	}
+	return t.revokeAt(ctx, x.From)
 }
 
 // isTemporary knows the names that Microsoft Office, macOS, vim, emacs and others use while they save.
@@ -256,8 +270,8 @@ func (t *Tree) transferFile(ctx context.Context, x *Transfer, from string) error
 	switch err = x.Into.copy(ctx, to, store.CopyOptions{Source: o, Meta: meta, Condition: c, Moves: leaves}); {
 	case errors.Is(err, store.ErrPrecondition):
 		return ErrExists
-	case err == nil && leaves && !IsFolder(x.From):
-		err = t.revokeAt(ctx, from)
+	case err == nil && !IsFolder(x.From):
+		err = t.settleLinks(ctx, x)
 	}
 	if err == nil && from == x.From { // it is the last to arrive
 		err = x.dropReplaced(ctx)

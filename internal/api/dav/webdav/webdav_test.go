@@ -174,6 +174,33 @@ func TestEditorsKeepOneHistoryAndTheLinks(t *testing.T) {
 	c.has(c.do(200, "GET adas/doc.html", ""), "text/html", "sandbox", "[attachment]", "nosniff")
 }
 
+func TestLinkOutlastsARenamingToABackupOnlyIfASaveFollows(t *testing.T) {
+	c := newClient(t)
+	saves := map[string]func(){
+		"put":      func() { c.do(201, "PUT adas/put", "2") },
+		"streamed": func() { c.stream(201, "PUT adas/streamed", chunked("2")) },
+		"moved":    func() { c.do(201, "MOVE adas/moved.bak", "", to("adas/moved")) },
+		"by hand":  func() {},
+	}
+	links := map[string]*files.Link{}
+	for name, save := range saves {
+		c.do(201, "PUT adas/"+name, "1")
+		link, err := c.Tree().Share(t.Context(), files.NewLink{Path: name, Lasts: 24 * time.Hour})
+		c.Must(err)
+		links[name] = link
+		c.do(201, "MOVE adas/"+name, "", to("adas/"+name+".bak"))
+		save()
+	}
+	c.Passed.Add(int64(time.Hour))
+	c.do(201, "PUT adas/by hand", "something else")
+	for name, was := range links {
+		is, err := c.Files.Link(t.Context(), was.Code)
+		if holds := err == nil && is.Ends.Equal(was.Ends); holds != (name != "by hand") {
+			t.Errorf("%s: the link holds: %v (%v)", name, holds, err)
+		}
+	}
+}
+
 func TestUploadsThatNeverComeLeaveNothing(t *testing.T) {
 	c := newClient(t)
 	c.do(201, "PUT adas/touched", "")
@@ -259,6 +286,12 @@ func TestLockOfAFolderAloneKeepsItsListOfNames(t *testing.T) {
 	c.do(204, "PUT adas/old", "2")
 	c.do(423, "DELETE adas/old", "")
 	c.has(c.do(423, "PUT adas/new", "1"), "<D:lock-token-submitted><D:href>/files/adas/<")
+	for _, key := range []string{"new", "new/"} { // as by S3
+		_, err := c.Far.Parts.PutObject(t.Context(), c.Tree().Bucket, store.PutOptions{Key: key})
+		if !errors.Is(err, store.ErrFileLocked) {
+			t.Errorf("put %s: got %v", key, err)
+		}
+	}
 	c.do(201, "PUT adas/new", "1", holding)
 }
 
