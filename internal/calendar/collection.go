@@ -311,6 +311,9 @@ func (c *Collection) put(
 	if err != nil {
 		return Stored{}, err
 	}
+	if err := t.markStray(ctx, h, old, d, cond); err != nil {
+		return Stored{}, err
+	}
 	if err := t.schedule(ctx, h, old, d, cond); err != nil {
 		return Stored{}, err
 	}
@@ -389,6 +392,9 @@ func (c *Collection) arrive(ctx context.Context, t *step, e *entry, name string,
 		err = t.erase(h, old)
 	}
 	if err != nil {
+		return false, err
+	}
+	if err := t.markStray(ctx, h, nil, d, Conditions{}); err != nil {
 		return false, err
 	}
 	d.Organizer, d.ScheduleTag = e.Organizer, e.ScheduleTag

@@ -111,6 +111,8 @@ type entry struct {
 	Class class `json:"class,omitempty"`
 	// Unasked says that it is an invitation which she has never accepted: nobody writes on her public page so.
 	Unasked bool `json:"unasked,omitempty"`
+	// Stray says that it has the UID of an event which who put it here could not change: see markStray.
+	Stray bool `json:"stray,omitempty"`
 	// Author is the id of who made it, and Organizer of the person in whose name invitations went from this copy.
 	Author      string   `json:"author,omitempty"`
 	Organizer   string   `json:"organizer,omitempty"`

@@ -285,7 +285,7 @@ func (t *step) apply(ctx context.Context, h *head, name, self string, m *message
 		return false, err
 	}
 	if d.Unasked = true; old != nil {
-		if d.Organizer = old.Organizer; !u.substantial {
+		if d.Organizer, d.Stray = old.Organizer, old.Stray; !u.substantial {
 			d.ScheduleTag = old.ScheduleTag
 		}
 	}

@@ -22,6 +22,7 @@ type scheduling struct {
 	cond      Conditions
 	hasMail   bool
 	over      bool
+	stray     bool // as in entry
 }
 
 func (t *step) parties(ctx context.Context) *parties {
@@ -48,15 +49,15 @@ func (t *step) schedule(ctx context.Context, h *head, old *entry, d *draft, cond
 	case h.Room != "" && d != nil:
 		return nil
 	}
-	who := t.parties(ctx)
+	who, stray := t.parties(ctx), d != nil && d.Stray || d == nil && old.Stray
 	if h.Room == "" {
 		var silent bool
-		if was, silent, err = t.besideTwin(ctx, h, old, was, is); silent || err != nil {
+		if was, silent, err = t.besideTwin(ctx, h, old, was, is, stray); silent || err != nil {
 			return err
 		}
 	}
 	if was != nil && who.organizer(was).id != who.organizer(is).id {
-		if _, err := t.scheduleAs(h, old, &scheduling{t: t, who: who, was: was, cond: cond}); err != nil {
+		if _, err := t.scheduleAs(h, old, &scheduling{t: t, who: who, was: was, cond: cond, stray: stray}); err != nil {
 			return err
 		}
 		was, old = nil, nil
@@ -65,7 +66,7 @@ func (t *step) schedule(ctx context.Context, h *head, old *entry, d *draft, cond
 		return who.err
 	}
 	before := ical.Encode(is.Calendar)
-	d.Organizer, err = t.scheduleAs(h, old, &scheduling{t: t, who: who, was: was, is: is, cond: cond})
+	d.Organizer, err = t.scheduleAs(h, old, &scheduling{t: t, who: who, was: was, is: is, cond: cond, stray: stray})
 	if after := ical.Encode(is.Calendar); !bytes.Equal(before, after) {
 		d.data = after
 	}
@@ -74,12 +75,12 @@ func (t *step) schedule(ctx context.Context, h *head, old *entry, d *draft, cond
 
 // besideTwin looks for the same event in another calendar. Programs move one by writing a copy and deleting the first,
 // of which nobody should hear; and who may write in one calendar has no say over a meeting in another. It tells what
-// the change is to be compared with.
+// the change is to be compared with. A stray is nobody's twin.
 func (t *step) besideTwin(
-	ctx context.Context, h *head, old *entry, was, is *ical.Object,
+	ctx context.Context, h *head, old *entry, was, is *ical.Object, stray bool,
 ) (_ *ical.Object, silent bool, err error) {
 	uid := hashed(cmp.Or(is, was).UID)
-	twin, name, err := t.findUID(ctx, uid, func(other *head) bool { return other != h })
+	twin, name, err := t.findUID(ctx, uid, func(other *head) bool { return other != h && !stray })
 	switch {
 	case err != nil:
 		return nil, false, err
@@ -145,6 +146,8 @@ func (t *step) scheduleAs(h *head, old *entry, s *scheduling) (organizer string,
 	switch id := s.organizer.id; {
 	case err != nil || id == "":
 		return "", err
+	case s.stray && (id == self || id != t.by && (old == nil || old.Organizer != id)):
+		return "", nil
 	case id == self, id == t.by && (old == nil || !s.who.attends(event, self)):
 		return id, s.organize()
 	case old != nil && old.Organizer == id, s.cond.restores == id:
@@ -152,7 +155,7 @@ func (t *step) scheduleAs(h *head, old *entry, s *scheduling) (organizer string,
 			return "", cmp.Or(err, ErrDenied)
 		}
 		return id, s.organize()
-	case byServer(organizerOf(event)):
+	case byServer(organizerOf(event)) && !s.stray:
 		s.answer(self)
 	}
 	return "", nil
@@ -372,14 +375,19 @@ func (s *scheduling) declined(self string) (answers []*ical.Component) {
 }
 
 // findUID looks for an event in those calendars with the owner's appointments that are chosen; nil: there is none.
-// Private ones come first: nobody else can have put it there.
+// Strays do not count. Private calendars come first: nobody else can have put it there.
 func (a *account) findUID(ctx context.Context, uid string, chosen func(*head) bool) (*head, string, error) {
 	for _, private := range []bool{true, false} {
 		for _, h := range a.heads {
 			if h.Private != private || !h.takesInvitations() || !chosen(h) {
 				continue
 			}
-			if name, err := a.nameOf(ctx, h, uid); err != nil || name != "" {
+			name, err := a.nameOf(ctx, h, uid)
+			var e *entry
+			if name != "" {
+				e, _, err = read[entry](ctx, a, h.key(objects, name))
+			}
+			if err != nil || e != nil && !e.Stray {
 				return h, name, err
 			}
 		}

@@ -41,6 +41,9 @@ func (c *Collection) Import(ctx context.Context, data []byte) (Imported, error) 
 			if old == nil || old.ScheduleTag == "" {
 				d.dropRooms()
 			}
+			if err := t.markStray(ctx, h, old, d, Conditions{}); err != nil {
+				return err
+			}
 			return t.write(ctx, h, old, d)
 		})
 		n.Stored = len(pieces) - n.Refused
