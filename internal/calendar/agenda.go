@@ -34,8 +34,23 @@ type Occurrence struct {
 	Answer string
 }
 
+func (o Occurrence) isOpen() bool { return o.Answer == NeedsAction && !o.Off }
+
 // Agenda lists the first occurrences in a range, in the zone of its beginning. cut says that some are left out.
 func Agenda(ctx context.Context, r Range, calendars ...*Collection) (all []Occurrence, cut bool, err error) {
+	return agenda(ctx, r, calendars, false)
+}
+
+// Unanswered lists the invitations in a range that wait for an answer, each by its first such occurrence. No other
+// event is expanded.
+func Unanswered(ctx context.Context, r Range, calendars ...*Collection) ([]Occurrence, error) {
+	all, _, err := agenda(ctx, r, calendars, true)
+	return all, err
+}
+
+func agenda(
+	ctx context.Context, r Range, calendars []*Collection, onlyOpen bool,
+) (all []Occurrence, cut bool, err error) {
 	trim := func() {
 		slices.SortStableFunc(all, func(a, b Occurrence) int {
 			return cmp.Or(a.Start.Compare(b.Start), b.End.Compare(a.End))
@@ -47,6 +62,9 @@ func Agenda(ctx context.Context, r Range, calendars ...*Collection) (all []Occur
 	for _, c := range calendars {
 		who := c.home.s.parties(ctx)
 		err := c.Each(ctx, r, func(o *Object) error {
+			if onlyOpen && o.ScheduleTag == "" { // it has no organizer
+				return nil
+			}
 			if busy > agendaTime {
 				cut = true
 				return errEnough
@@ -56,6 +74,10 @@ func Agenda(ctx context.Context, r Range, calendars ...*Collection) (all []Occur
 			if err != nil || event.Kind != "VEVENT" && event.Kind != "VTODO" {
 				return err
 			}
+			isOpen := func(part *ical.Component) bool { return c.occurrence(who, o, part).isOpen() }
+			if onlyOpen && !slices.ContainsFunc(event.Parts(), isOpen) {
+				return who.err
+			}
 			instances, tooMany := event.Instances(r.From, r.To, zone)
 			cut = cut || tooMany != nil
 			var one Occurrence
@@ -64,8 +86,11 @@ func Agenda(ctx context.Context, r Range, calendars ...*Collection) (all []Occur
 					one = c.occurrence(who, o, in.Part)
 				}
 				one.Start, one.End, one.AllDay, one.Instance = in.Start.In(zone), in.End.In(zone), in.AllDay, in.RecurrenceID
-				if !in.Start.IsZero() {
-					all = append(all, one)
+				if in.Start.IsZero() || onlyOpen && !one.isOpen() {
+					continue
+				}
+				if all = append(all, one); onlyOpen {
+					break
 				}
 			}
 			if len(all) > 2*agendaMax {

@@ -109,6 +109,22 @@ func TestAnInvitationAndItsAnswersNeedNoMail(t *testing.T) {
 	w.has(w.stored(), "!item x/")
 }
 
+func TestOpenInvitationsAreFoundHoweverFullHerYearIs(t *testing.T) {
+	w := newWorld(t)
+	w.put(w.Calendar("ada"), "answered", at(1, 9, 10), byAda, withBob)
+	w.Must(w.edit(w.Calendar("bob")).Reply(t.Context(), calendar.Accepted))
+	w.put(w.Calendar("ada"), "off", at(2, 9, 10), byAda, withBob)
+	w.Must(w.Calendar("ada").Remove(t.Context(), "off", always))
+	w.put(w.Calendar("ada"), "open", at(29, 9, 10), "RRULE:FREQ=DAILY", byAda, withBob)
+	for i := range 100 {
+		w.put(w.Calendar("bob"), fmt.Sprint(i), at(1, 7, 8), "RRULE:FREQ=DAILY")
+	}
+	open, err := calendar.Unanswered(t.Context(), june, w.Calendar("bob"))
+	if w.Must(err); len(open) != 1 || open[0].Start.Day() != 29 {
+		t.Errorf("got %v, want that of the 29th", open)
+	}
+}
+
 func TestNobodyInvitesInAnothersNameOrTakesOverHerMeeting(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	eve := w.Person("eve")

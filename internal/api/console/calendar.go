@@ -154,16 +154,10 @@ func showCalendar(c *call, s *shelf) error {
 }
 
 // unanswered are the next invitations that wait for her, each once.
-func unanswered(c *call, s *shelf, today time.Time) (open []calendar.Occurrence, _ error) {
+func unanswered(c *call, s *shelf, today time.Time) ([]calendar.Occurrence, error) {
 	own := slices.DeleteFunc(s.Writable(), func(one *calendar.Collection) bool { return one.Owner.ID != c.person().ID })
-	coming, _, err := calendar.Agenda(c.ctx, calendar.Range{From: today, To: today.AddDate(1, 0, 0)}, own...)
-	for _, o := range coming {
-		listed := slices.ContainsFunc(open, func(other calendar.Occurrence) bool { return other.Name == o.Name })
-		if o.Answer == calendar.NeedsAction && !o.Off && !listed && len(open) < cellMax {
-			open = append(open, o)
-		}
-	}
-	return open, err
+	open, err := calendar.Unanswered(c.ctx, calendar.Range{From: today, To: today.AddDate(1, 0, 0)}, own...)
+	return open[:min(len(open), cellMax)], err
 }
 
 // Invitation tells whether a letter has an event to put into her calendar.
