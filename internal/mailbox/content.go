@@ -71,8 +71,8 @@ func (h *handle) roomFor(ctx context.Context, size int64) (*catalog.Bucket, erro
 	return b, nil
 }
 
-// storeContents seals and stores what messages consist of. What never becomes a message is left to Tidy.
-func (h *handle) storeContents(ctx context.Context, messages []NewMessage) ([]storedContent, error) {
+// roomForMessages is roomFor. Messages that are in the mailbox already need none: they may be what has filled it.
+func (h *handle) roomForMessages(ctx context.Context, messages []NewMessage) (*catalog.Bucket, error) {
 	var size int64
 	for i := range messages {
 		if size += messages[i].Content.Size(); messages[i].Content.Size() > MessageMax {
@@ -80,9 +80,15 @@ func (h *handle) storeContents(ctx context.Context, messages []NewMessage) ([]st
 		}
 	}
 	b, err := h.roomFor(ctx, size)
-	if err != nil {
-		return nil, err
+	isNew := func(m NewMessage) bool { return m.Once == "" || h.known().byOnce(h.hash("once", m.Once)) == nil }
+	if errors.Is(err, ErrQuota) && !slices.ContainsFunc(messages, isNew) {
+		return h.items().Bucket, nil
 	}
+	return b, err
+}
+
+// storeContents seals and stores what messages consist of. What never becomes a message is left to Tidy.
+func (h *handle) storeContents(ctx context.Context, b *catalog.Bucket, messages []NewMessage) ([]storedContent, error) {
 	stored := make([]storedContent, len(messages))
 	together, ctx := errgroup.WithContext(ctx)
 	together.SetLimit(8)

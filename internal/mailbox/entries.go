@@ -132,7 +132,11 @@ func (m *Mailbox) Append(ctx context.Context, id FolderID, messages ...NewMessag
 			return nil, err
 		}
 	}
-	stored, err := h.storeContents(ctx, messages)
+	b, err := h.roomForMessages(ctx, messages)
+	if err != nil {
+		return nil, err
+	}
+	stored, err := h.storeContents(ctx, b, messages)
 	if err != nil {
 		return nil, err
 	}

@@ -211,7 +211,13 @@ func (s *Service) Deliver(ctx context.Context, o Owner, d Delivery) error {
 	if err != nil {
 		return err
 	}
-	stored, err := h.storeContents(ctx, []NewMessage{d.NewMessage})
+	b, one := h.items().Bucket, []NewMessage{d.NewMessage}
+	if !d.DespiteQuota {
+		if b, err = h.roomForMessages(ctx, one); err != nil {
+			return err
+		}
+	}
+	stored, err := h.storeContents(ctx, b, one)
 	if err != nil {
 		return err
 	}

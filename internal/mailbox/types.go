@@ -194,4 +194,6 @@ type Delivery struct {
 	Create bool
 	// Role is that of the folder, which is made if need be; "": the inbox.
 	Role Role
+	// DespiteQuota is for short notes of the system, whose number the caller bounds.
+	DespiteQuota bool
 }
