@@ -109,7 +109,7 @@ func (m *MTA) sort(c *claim, statuses []*dsn.Status, giveUp bool) (refused int) 
 		step := Sent
 		switch to.Last = statuses[i]; {
 		case to.Last.OK() && to.local():
-			continue // deliver has traced it
+			continue // it was traced where it went
 		case to.Last.OK():
 		case to.Last.Permanent() || giveUp:
 			step, j.Failed = Failed, append(j.Failed, to)
@@ -141,6 +141,9 @@ func (m *MTA) fetch(ctx context.Context, c *claim) (*spool.File, error) {
 // inbox after all, past the rules. Otherwise the sender is told.
 func (m *MTA) giveBack(ctx context.Context, v catalog.View, c *claim) error {
 	j := &c.Job
+	if err := m.tellMissed(ctx, v, j.Failed, c.Created); err != nil {
+		return err
+	}
 	if j.Keeper != (Owner{}) && m.o.Now().Sub(c.Created) < 2*giveUpAfter {
 		content, err := m.fetch(ctx, c)
 		if err != nil {
@@ -173,8 +176,8 @@ func (m *MTA) tryMailboxes(ctx context.Context, _ catalog.View, c *claim) (statu
 		switch to := c.Job.Recipients[i]; {
 		case err == nil || to.skips(err):
 			statuses = append(statuses, dsn.New(250, "2.0.0 delivered"))
-		case to.OneOfMany && errors.Is(err, errFull) && c.Share != mailboxShare(to.Mailbox): // not in the group's room
-			statuses = append(statuses, dsn.New(552, "5.2.2 "+errFull.Text))
+		case to.OneOfMany && errors.Is(err, errFull) && c.Share != mailboxShare(to.Mailbox):
+			statuses = append(statuses, m.waitApart(ctx, c, t, to))
 		default:
 			statuses = append(statuses, StatusOf(err))
 		}
@@ -265,22 +268,27 @@ func (m *MTA) notify(ctx context.Context, v catalog.View, c *claim, about []reci
 		h, _ := message.ReadHeader(bytes.NewReader(beginning))
 		n.Header, n.Subject = h, h.Text("Subject")
 	}
-	language := phrase.English()
-	author, err := people.Snapshot{View: v}.Person(j.Person)
-	if err == nil && m.o.Language != nil {
-		if hers, ok := m.o.Language(author.Language); ok {
-			language = hers
-		}
-	}
+	author, _ := people.Snapshot{View: v}.Person(j.Person) // nil for a stranger
 	once := c.Key + " is late"
 	if retryUntil.IsZero() {
 		once = fmt.Sprint(c.Key, " failed at attempt ", j.Attempts)
 	}
-	err = m.generate(ctx, []string{j.From}, bytes.NewReader(n.Message(language)), once, func(t *transit, r *router) {
+	text := bytes.NewReader(n.Message(m.languageOf(author)))
+	err := m.generate(ctx, []string{j.From}, text, once, func(t *transit, r *router) {
 		r.member, t.urgent = author, true // she may have written as a group that hears only its members
 	})
 	if err != nil && StatusOf(err).Permanent() {
 		return nil // the sender's address is gone
 	}
 	return err
+}
+
+// languageOf is that in which a person is told things. For nil it is English.
+func (m *MTA) languageOf(p *people.Person) phrase.Language {
+	if p != nil && m.o.Language != nil {
+		if hers, ok := m.o.Language(p.Language); ok {
+			return hers
+		}
+	}
+	return phrase.English()
 }

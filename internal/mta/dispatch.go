@@ -145,8 +145,7 @@ func (m *MTA) dispatch(ctx context.Context, t *transit, r *router) error {
 	if len(direct) > 1 || len(later) > 0 {
 		usage = m.queue.Usage()
 	}
-	overflows := func(to recipient) bool { return usage.Shares[mailboxShare(to.Mailbox)].Fills(roomPerMailbox) }
-	if slices.ContainsFunc(direct, func(to recipient) bool { return !to.OneOfMany && overflows(to) }) {
+	if slices.ContainsFunc(direct, func(to recipient) bool { return !to.OneOfMany && to.overflows(usage) }) {
 		return errFull
 	}
 	if err := t.checkRoom(usage, later); err != nil {
@@ -156,6 +155,7 @@ func (m *MTA) dispatch(ctx context.Context, t *transit, r *router) error {
 	defer cancel()
 	taken := len(later) > 0
 	var failure error
+	var missed []recipient
 	for i, err := range m.deliverAll(ctx, t, direct) {
 		if err == nil {
 			taken = true
@@ -164,9 +164,10 @@ func (m *MTA) dispatch(ctx context.Context, t *transit, r *router) error {
 		to := direct[i]
 		switch failure, to.Last = milder(failure, err), StatusOf(err); {
 		case to.skips(err):
-		case overflows(to) && errors.Is(err, errFull): // one full mailbox must not stop the mail of a group
+		case to.overflows(usage) && errors.Is(err, errFull):
+			missed = append(missed, to)
 			m.trace(Event{ID: t.id, Step: Failed, To: to.Address, Status: to.Last})
-		case overflows(to):
+		case to.overflows(usage):
 			return err
 		default:
 			later = append(later, to)
@@ -174,6 +175,9 @@ func (m *MTA) dispatch(ctx context.Context, t *transit, r *router) error {
 	}
 	if !taken {
 		return failure
+	}
+	if err := m.tellMissed(ctx, r.view, missed, m.o.Now()); err != nil {
+		return err
 	}
 	return m.enqueue(ctx, t, r.secret, later)
 }

@@ -6,6 +6,10 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"grange/internal/index/item"
+	"grange/internal/store"
+	"grange/internal/store/record"
 )
 
 const (
@@ -66,14 +70,24 @@ func (c *Claim[Job]) extend(e *Entry[Job], by time.Duration) {
 }
 
 // change writes only while the claim is still the present one.
-func (c *Claim[Job]) change(ctx context.Context, a action, edit func(*Entry[Job])) error {
+func (c *Claim[Job]) change(ctx context.Context, a action, edit func(*Entry[Job]), more ...store.ItemWrite) error {
 	return c.q.update(ctx, c.Key, func(e *Entry[Job]) action {
 		if e.Token != c.Token {
 			return leave
 		}
 		edit(e)
 		return a
-	})
+	}, more...)
+}
+
+// Split makes another entry for the same message, of the same age, in another share, to be tried after a while. The
+// holder then takes that job out of its own. If it dies first, the next holder splits again under the same name, and so
+// replaces the entry: jobs that are split must be safe to do twice.
+func (c *Claim[Job]) Split(ctx context.Context, name, share string, j Job, after time.Duration) error {
+	e := c.Entry
+	e.Key, e.Share, e.Job, e.Token, e.Due = c.Key+"/"+name, share, j, "", c.q.o.Now().Add(after)
+	// The content is kept as long as the claimed entry is there: so that is written, too.
+	return c.change(ctx, write, func(*Entry[Job]) {}, record.Put(e.Key, &e, item.Condition{}))
 }
 
 // Fence succeeds only if a majority confirms that nobody else has claimed the entry. Nobody will for so long.

@@ -151,8 +151,11 @@ const (
 	remove
 )
 
-// update changes an entry as decide says, by a conditional write. It is ErrLost if the entry is gone or was left alone.
-func (q *Queue[Job]) update(ctx context.Context, key string, decide func(*Entry[Job]) action) error {
+// update changes an entry as decide says, by a conditional write, and writes more in the same step. It is ErrLost if
+// the entry is gone or was left alone.
+func (q *Queue[Job]) update(
+	ctx context.Context, key string, decide func(*Entry[Job]) action, more ...store.ItemWrite,
+) error {
 	p, err := q.items(ctx)
 	if err != nil {
 		return err
@@ -173,7 +176,7 @@ func (q *Queue[Job]) update(ctx context.Context, key string, decide func(*Entry[
 		case remove:
 			w.Deleted = true
 		}
-		if err = p.Change(ctx, w); err == nil && w.Deleted {
+		if err = p.Change(ctx, append(more, w)...); err == nil && w.Deleted {
 			_ = q.dropContent(ctx, p, e.Message) // else Tidy does
 		}
 		if !errors.Is(err, store.ErrPrecondition) {
