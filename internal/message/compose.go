@@ -3,6 +3,7 @@ package message
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"io"
@@ -19,6 +20,8 @@ type Draft struct {
 	To, Cc, Bcc []*mail.Address
 	Subject     string
 	Date        time.Time
+	// ID is what stands before the @ of its Message-ID; empty: a random one.
+	ID string
 	// References are the ids of the conversation, without angle brackets. The last is that of the message it answers.
 	References []string
 	// Fields are further ones of the header, with values in UTF-8.
@@ -55,7 +58,7 @@ func (h Header) Conversation() []string {
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-// Write writes the draft as a message with a new id. It reads the attachments to their ends.
+// Write writes the draft as a message. It reads the attachments to their ends.
 func (d *Draft) Write(to io.Writer) error {
 	var h mail.Header
 	for name, value := range d.Fields {
@@ -65,7 +68,8 @@ func (d *Draft) Write(to io.Writer) error {
 		h.SetMsgIDList("References", d.References)
 		h.SetMsgIDList("In-Reply-To", d.References[n-1:])
 	}
-	h.SetMessageID(strings.ToLower(rand.Text()) + "@" + d.From.Address[strings.LastIndex(d.From.Address, "@")+1:])
+	domain := d.From.Address[strings.LastIndex(d.From.Address, "@")+1:]
+	h.SetMessageID(cmp.Or(d.ID, strings.ToLower(rand.Text())) + "@" + domain)
 	h.SetDate(d.Date)
 	h.SetSubject(oneLine(d.Subject))
 	h.SetAddressList("Bcc", d.Bcc)

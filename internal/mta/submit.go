@@ -67,6 +67,15 @@ func (m *MTA) memberRouter(ctx context.Context, p *people.Person, from string) (
 func (m *MTA) Submit(
 	ctx context.Context, p *people.Person, from string, to []string, c message.Content,
 ) (id string, err error) {
+	return m.SubmitOnce(ctx, p, from, to, c, "")
+}
+
+// SubmitOnce is Submit for a caller that writes the message anew for each try. After trouble of the store, some or all
+// recipients may have it: a try with the same idempotency key, within a week, reaches only the others. With the empty
+// key a repetition is known by its bytes.
+func (m *MTA) SubmitOnce(
+	ctx context.Context, p *people.Person, from string, to []string, c message.Content, once string,
+) (id string, err error) {
 	t, err := m.begin(from, c)
 	event := Event{ID: t.id, Time: m.o.Now(), Step: Submitted, From: p.Name}
 	defer func() { m.traceOutcome(event, err) }()
@@ -91,7 +100,7 @@ func (m *MTA) Submit(
 	}
 	t.Person, t.Verdict = p.ID, Verdict{Trusted: true, Answerable: true}
 	event.To, event.MessageID = domainOf(to[0]), r.secret.messageID(t.header.Get("Message-ID"))
-	return t.id, m.once(t, r.secret, to, true, func() error {
+	accept := func() error {
 		if err := m.complete(r.view, t, " with ESMTPA"); err != nil {
 			return err
 		}
@@ -99,7 +108,12 @@ func (m *MTA) Submit(
 			return err
 		}
 		return m.dispatch(ctx, t, r)
-	})
+	}
+	if once == "" {
+		return t.id, m.once(t, r.secret, to, true, accept)
+	}
+	t.Once = r.secret.hash(append([]string{"submitted", p.ID, once}, slices.Sorted(slices.Values(to))...)...)
+	return t.id, accept()
 }
 
 // complete makes a message that begins here ready to leave. Its Received field does not tell where the author is.
