@@ -3,6 +3,8 @@ package console
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -127,6 +129,7 @@ func receiveDraft(c *call, d *desk) error {
 func (c *call) saveDraft(d *desk, w *writing) (err error) {
 	own := d.All[0]
 	w.draft, w.wrong = c.draftOf(w.form)
+	var attached []io.Reader // to be read apart from the draft
 	if w.form.Has("keep") {
 		_, o, err := c.openLetter(d, c.param("m"))
 		if errors.Is(err, mailbox.ErrNoMessage) {
@@ -138,7 +141,7 @@ func (c *call) saveDraft(d *desk, w *writing) (err error) {
 		defer o.Close()
 		for _, e := range o.Enclosures() {
 			if slices.Contains(w.form["keep"], strconv.Itoa(e.Number)) {
-				w.room -= e.Size
+				w.room, attached = w.room-e.Size, append(attached, e.part.Decoded())
 				w.draft.Attachments = append(w.draft.Attachments,
 					message.Attachment{Name: e.Name, MediaType: e.part.MediaType(), Content: e.part.Decoded()})
 			}
@@ -146,6 +149,14 @@ func (c *call) saveDraft(d *desk, w *writing) (err error) {
 	}
 	if w.room < 0 {
 		return sentence("mail.too-large")
+	}
+	if w.form.Get("act") == "send" && w.form.Get("draft") != "" {
+		for _, f := range w.files {
+			attached = append(attached, message.Reader(f))
+		}
+		if w.draft.ID, err = messageID(w.draft, attached); err != nil {
+			return err
+		}
 	}
 	w.content, w.draft.Attachments = c.server.o.Mail.Spool.Create(), append(w.draft.Attachments, w.added...)
 	w.files = append(w.files, w.content)
@@ -169,6 +180,9 @@ func (c *call) saveDraft(d *desk, w *writing) (err error) {
 		return err
 	}
 	if f := v.ByID(w.drafts); f == nil || f.Entry(w.saved.UID) == nil || f.Entry(w.saved.UID).Message != w.saved.Message {
+		if wasSent(v, w.saved.Message) { // if she presses "Send" on the page that says so, she means it
+			w.form.Del("draft")
+		}
 		return sentence("mail.sent-before")
 	}
 	old, gone := d.letterBy(c.param("m"))
@@ -176,6 +190,44 @@ func (c *call) saveDraft(d *desk, w *writing) (err error) {
 		_, err = own.Expunge(c.ctx, w.drafts, []uint32{old.UID}, 0)
 	}
 	return err
+}
+
+// messageID is the same for each try to send a draft, unless she has changed what it says or whom it is for. It is
+// also the idempotency key: a try that has failed may have reached some recipients, or all. They cannot test a guess at
+// Bcc against it, since they do not get the id of the draft.
+func messageID(d *message.Draft, attached []io.Reader) (string, error) {
+	sum := sha256.New()
+	// Spaces at the ends and the kind of line break do not outlast a saving.
+	text := strings.TrimSpace(strings.ReplaceAll(d.Text, "\r\n", "\n"))
+	fmt.Fprintf(sum, "%q %q %q %q %q %q %q", d.Fields[draftIDField], d.From.Address, d.To, d.Cc, d.Bcc,
+		strings.Fields(d.Subject), text)
+	for _, r := range attached {
+		one := sha256.New()
+		if _, err := io.Copy(one, r); err != nil {
+			return "", err
+		}
+		sum.Write(one.Sum(nil))
+	}
+	return hex.EncodeToString(sum.Sum(nil)[:16]), nil
+}
+
+// wasSent tells whether a message is in the folder of sent mail, or was there lately.
+func wasSent(v *mailbox.View, id mailbox.MessageID) bool {
+	sent := v.ByRole(mailbox.Sent)
+	if sent == nil {
+		return false
+	}
+	for _, e := range sent.All() {
+		if e.Message == id {
+			return true
+		}
+	}
+	for e := range sent.ExpungedSince(0) {
+		if e.Message == id {
+			return true
+		}
+	}
+	return false
 }
 
 // sendDraft sends it once: of two requests only one can take the flag Draft away.
@@ -195,7 +247,8 @@ func (c *call) sendDraft(d *desk, w *writing) error {
 	for _, a := range slices.Concat(w.draft.To, w.draft.Cc, w.draft.Bcc) {
 		to = append(to, a.Address)
 	}
-	if _, err := c.server.o.Mail.MTA.Submit(ctx, c.person(), w.draft.From.Address, to, content); err != nil {
+	_, err = c.server.o.Mail.MTA.SubmitOnce(ctx, c.person(), w.draft.From.Address, to, content, w.draft.ID)
+	if err != nil {
 		_, _ = own.SetFlags(ctx, w.drafts, uid, mailbox.FlagChange{Add: mailbox.Draft.Names()}) // it is in Drafts anyway
 		return err
 	}

@@ -3,6 +3,8 @@ package console
 import (
 	"archive/zip"
 	"bytes"
+	"html"
+	"io"
 	"io/fs"
 	"mime/multipart"
 	"net/http"
@@ -10,11 +12,13 @@ import (
 	"strings"
 	"testing"
 
+	"grange/internal/id"
 	"grange/internal/mailbox"
 	"grange/internal/mailbox/mailboxtest"
 	"grange/internal/mailbox/migrate"
 	"grange/internal/mta"
 	"grange/internal/mta/mtatest"
+	"grange/internal/store"
 )
 
 // withWebmail gives ada and bob addresses at example.org.
@@ -147,5 +151,107 @@ func TestNoTextIsCutWithoutAWord(t *testing.T) {
 	}
 	if got := w.fetch(bob.contentOf("/mail/read?m=1.1")).text; !strings.Contains(got, "very long") {
 		t.Error(got)
+	}
+}
+
+var (
+	formAction  = regexp.MustCompile(`<form id="draft"[^>]* action="(.*?)"`)
+	filledField = regexp.MustCompile(`name="(once|draft|To|subject|keep)" value="(.*?)"`)
+	filledText  = regexp.MustCompile(`(?s)<textarea name="text".*?>\n(.*?)</textarea>`)
+)
+
+// sendPage presses "Send" on a page, as it is filled in. fields are names and values in turn, that she types anew.
+func (b *browser) sendPage(page seen, fields ...string) seen {
+	values := map[string]string{"act": "send", "from": "bob@example.org"}
+	values["text"] = filledText.FindStringSubmatch(page.text)[1]
+	for _, m := range filledField.FindAllStringSubmatch(page.text, -1) {
+		values[m[1]] = m[2]
+	}
+	for ; len(fields) > 0; fields = fields[2:] {
+		values[fields[0]] = fields[1]
+	}
+	var body bytes.Buffer
+	form := multipart.NewWriter(&body)
+	for name, value := range values {
+		if name != "file" {
+			b.must(form.WriteField(name, html.UnescapeString(value)))
+			continue
+		}
+		file, err := form.CreateFormFile(name, "list.txt")
+		b.must(err)
+		io.WriteString(file, value)
+	}
+	b.must(form.Close())
+	action := html.UnescapeString(formAction.FindStringSubmatch(page.text)[1])
+	return b.exchange(http.MethodPost, action, form.FormDataContentType(), body.String())
+}
+
+// Bob writes to Ada and to somebody elsewhere. Ada has her copy when the store times out on the queue.
+func TestSendPressedAgainAfterATimeOutDoublesNoMessage(t *testing.T) {
+	typed := []string{"To", "Ada <ada@example.org>;zoe@far.test", "subject", "Plums ", "text", "Ripe.\r\nCome!", "file", "1"}
+	type pages struct{ first, refusal seen }
+	for name, c := range map[string]struct {
+		again func(*browser, pages) seen
+		// copies is how many Ada has in the end.
+		copies int
+	}{
+		"on the page that tells of it": {func(b *browser, p pages) seen { return b.sendPage(p.refusal) }, 1},
+		"by reloading":                 {func(b *browser, p pages) seen { return b.sendPage(p.first, typed...) }, 1},
+		"later, from the drafts":       {func(b *browser, _ pages) seen { return b.sendPage(b.get("/mail/read?m=2.1")) }, 1},
+		"but another text is another message": {
+			func(b *browser, p pages) seen { return b.sendPage(p.refusal, "text", "Rotten.") }, 2,
+		},
+		"and so is another file of the same name and size": {
+			func(b *browser, p pages) seen { return b.sendPage(p.refusal, "keep", "", "file", "2") }, 2,
+		},
+		"and so is the same when it is written anew": {
+			func(b *browser, _ pages) seen { return b.sendPage(b.get("/mail/write"), typed...) }, 2,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			post, bob := w.withWebmail(), w.browser().logIn("bob")
+			far := post.Internet.Server("far.test")
+			w.parts.Groups.Before(func(_ id.Group, command []byte) error {
+				if bytes.Contains(command, []byte("queue/")) {
+					return store.ErrUnavailable
+				}
+				return nil
+			})
+			p := pages{first: bob.get("/mail/write")}
+			p.refusal = bob.sendPage(p.first, typed...)
+			w.parts.Groups.Before(func(id.Group, []byte) error { return nil })
+			_, hers := post.LogIn("ada")
+			if got := post.Texts(hers, "INBOX"); p.refusal.status != 503 || len(got) != 1 {
+				t.Fatalf("the status is %d, and she got %q", p.refusal.status, got)
+			}
+			bob.want("again", c.again(bob, p), 200, "/mail", "on its way")
+			post.Settle()
+			_, his := post.LogIn("bob")
+			got, sent := post.Texts(hers, "INBOX"), post.Texts(his, "Sent")
+			if len(got) != c.copies || len(far.Mails()) != 1 || len(sent) != 1 {
+				t.Fatalf("she got %d, %d left, and %d are in Sent", len(got), len(far.Mails()), len(sent))
+			}
+			// Answers must find his copy.
+			field := regexp.MustCompile(`(?i)Message-Id: .*`).FindString(sent[0])
+			if last := got[c.copies-1]; field == "" || !strings.Contains(last, field) || strings.Contains(last, draftField) {
+				t.Errorf("his has %q, and hers is %q", field, last)
+			}
+		})
+	}
+}
+
+func TestWhoIsToldThatAMessageHasLeftCanSendItOnceMore(t *testing.T) {
+	w := newWorld(t)
+	post, bob := w.withWebmail(), w.browser().logIn("bob")
+	page, typed := bob.get("/mail/write"), []string{"To", "ada@example.org", "text", "words"}
+	bob.want("first", bob.sendPage(page, typed...), 200, "/mail", "on its way")
+	page = bob.sendPage(page, typed...)
+	bob.want("again", page, 422, "/mail/write", "before")
+	bob.want("on purpose", bob.sendPage(page), 200, "/mail", "on its way")
+	bob.want("back to the drafts", bob.post("/mail", "m", "3.1", "act", "drafts"), 200, "/mail", "")
+	bob.want("from there", bob.sendPage(bob.get("/mail/read?m=2.3")), 200, "/mail", "on its way")
+	if _, box := post.LogIn("ada"); len(post.Texts(box, "INBOX")) != 3 {
+		t.Errorf("she got %q", post.Texts(box, "INBOX"))
 	}
 }

@@ -29,6 +29,8 @@ const (
 	draftField = "X-Grange-Draft-"
 	// answersField is the box and the Ref of the message that is answered.
 	answersField = draftField + "Answers"
+	// draftIDField is random, and stays the same through all savings and tries of one message: see messageID.
+	draftIDField = draftField + "Id"
 )
 
 // recipientFields are named so in the form, too. After draftField they hold what was typed and is no address yet.
@@ -90,6 +92,7 @@ func showDraft(c *call, d *desk) (err error) {
 		p.Form = c.r.PostForm
 	}
 	p.Form.Set("once", rand.Text())
+	p.Form.Set("draft", cmp.Or(p.Form.Get("draft"), rand.Text()))
 	if p.Known, err = c.correspondents(d); err != nil {
 		return err
 	}
@@ -112,6 +115,9 @@ func (p *draftPage) startFrom(c *call) error {
 		p.Enclosures = o.Enclosures()
 	}
 	if as == asDraft {
+		if wasSent(p.Now, l.Message) { // she has taken it back among her drafts, to send it once more
+			p.Form.Del("draft")
+		}
 		return nil
 	}
 	text, subject, from := p.Form.Get("text"), h.Text("Subject"), addressLine(h.Addresses("From"))
@@ -171,7 +177,7 @@ func (o *opened) asForm() (url.Values, error) {
 	h := o.Header
 	f := url.Values{
 		"text": {text}, "subject": {h.Text("Subject")}, "answers": {h.Text(answersField)},
-		"references": {strings.Join(h.MessageIDs("References"), " ")},
+		"references": {strings.Join(h.MessageIDs("References"), " ")}, "draft": {h.Text(draftIDField)},
 	}
 	for _, name := range recipientFields {
 		f.Set(name, cmp.Or(h.Text(draftField+name), addressLine(h.Addresses(name))))
@@ -224,6 +230,9 @@ func (c *call) draftOf(f url.Values) (d *message.Draft, wrong error) {
 	}
 	if f.Get("answers") != "" {
 		d.Fields[answersField] = f.Get("answers")
+	}
+	if f.Get("draft") != "" {
+		d.Fields[draftIDField] = f.Get("draft")
 	}
 	for i, list := range []*[]*mail.Address{&d.To, &d.Cc, &d.Bcc} {
 		var err error
