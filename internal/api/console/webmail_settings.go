@@ -106,6 +106,9 @@ func addMailRule(c *call, d *desk) error {
 		Field: filter.Field(c.field("field")), Contains: strings.TrimSpace(c.field("words")),
 		Folder: mailbox.FolderID(number32(c.field("to"))), Forward: strings.TrimSpace(c.field("forward")),
 	}
+	if f := d.Now.ByID(r.Folder); f != nil && f.Role == mailbox.Inbox {
+		r.Folder = 0 // its id goes with the old mail if a mail program renames it
+	}
 	if r.Forward != "" && c.loginIsOld() {
 		return c.askLogin("again")
 	}

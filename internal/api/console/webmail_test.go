@@ -14,6 +14,7 @@ import (
 
 	"grange/internal/id"
 	"grange/internal/mailbox"
+	"grange/internal/mailbox/filter"
 	"grange/internal/mailbox/mailboxtest"
 	"grange/internal/mailbox/migrate"
 	"grange/internal/mta"
@@ -253,5 +254,18 @@ func TestWhoIsToldThatAMessageHasLeftCanSendItOnceMore(t *testing.T) {
 	bob.want("from there", bob.sendPage(bob.get("/mail/read?m=2.3")), 200, "/mail", "on its way")
 	if _, box := post.LogIn("ada"); len(post.Texts(box, "INBOX")) != 3 {
 		t.Errorf("she got %q", post.Texts(box, "INBOX"))
+	}
+}
+
+func TestARuleForTheInboxDoesNotFollowItsOldMailWhenThatIsRenamed(t *testing.T) {
+	w := newWorld(t)
+	post, bob := w.withWebmail(), w.browser().logIn("bob")
+	bob.want("rule", bob.post("/mail/rules?do=add", "field", string(filter.Subject), "words", "plums", "to", "1"),
+		200, "/mail/rules", "plums")
+	_, his := post.LogIn("bob")
+	w.must(his.RenameFolder(t.Context(), "INBOX", "2025"))
+	bob.want("send", bob.write("To", "bob@example.org", "subject", "plums"), 200, "/mail", "on its way")
+	if got := post.Texts(his, "INBOX"); len(got) != 1 {
+		t.Errorf("the inbox has %q", got)
 	}
 }
