@@ -40,6 +40,8 @@ type handle struct {
 	person *people.Person // whose it is, with a key; nil: a group's
 	// member is the id of who acts in a group's mailbox without looking after the group; "": the ACLs do not count.
 	member string
+	// selected is that of the Mailbox.
+	selected selected
 }
 
 // items is the partition, without the quota: who is over it must still be able to read, sort and delete.

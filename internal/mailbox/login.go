@@ -21,6 +21,9 @@ type Login struct {
 	s    *Service
 	now  func(context.Context) (*people.Person, error)
 	keys keyring
+
+	mu    sync.Mutex
+	names map[uint64]string // the labels that were opened, by their hashes, which differ from mailbox to mailbox
 }
 
 // LogIn checks what a mail program gives: a name or an address, and a password or an app password for mail. The errors
@@ -79,9 +82,37 @@ type Mailbox struct {
 	// Name is that of the person or the group.
 	Name string
 
-	login *Login
-	mu    sync.Mutex
-	names map[uint64]string // the labels that were opened, by their hashes
+	login    *Login
+	selected selected
+}
+
+// selected is a folder as a mail program knows it: by its name and UIDVALIDITY, and not by its id.
+type selected struct {
+	id       FolderID // 0: none
+	validity uint32
+	inbox    bool
+}
+
+// replacedBy tells that the id stands for another folder now. A renamed inbox leaves its name to a new one, and a
+// restored folder may give its UIDs to other messages.
+func (s selected) replacedBy(f *folder) bool {
+	return f.ID == s.id && (f.UIDValidity != s.validity || s.inbox && f.Role != Inbox)
+}
+
+// Select is the same mailbox for a mail program that has opened a folder. Once that is another folder to the program,
+// it is ErrNoFolder to every change. The step that would change it decides that, so nothing can come in between.
+func (m *Mailbox) Select(f *Folder) *Mailbox {
+	same := *m
+	same.selected = selected{f.ID, f.UIDValidity, f.Role == Inbox}
+	return &same
+}
+
+// Selected is the folder of Select in a view; nil: it is gone, or another one.
+func (m *Mailbox) Selected(v *View) *Folder {
+	if f := v.ByID(m.selected.id); f != nil && !m.selected.replacedBy(f.folder) {
+		return f
+	}
+	return nil
 }
 
 // Own is the person's mailbox.
@@ -139,7 +170,7 @@ func (m *Mailbox) permit(ctx context.Context) (*handle, error) {
 	if err != nil {
 		return nil, err
 	}
-	h.member = member
+	h.member, h.selected = member, m.selected
 	return h, nil
 }
 
@@ -163,7 +194,7 @@ func (h *handle) rights(f *folder) Rights {
 func (h *handle) permitted(x *index, folderID FolderID, need Rights) (*folder, error) {
 	f := x.folders[folderID]
 	switch {
-	case f == nil || f.Removed != 0 || !h.rights(f).Has("l"):
+	case f == nil || f.Removed != 0 || h.selected.replacedBy(f) || !h.rights(f).Has("l"):
 		return nil, ErrNoFolder
 	case !h.rights(f).Has(need):
 		return nil, ErrDenied

@@ -80,20 +80,20 @@ func (m *Mailbox) read(l *label) string {
 	if l.Plain != "" {
 		return l.Plain
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if name, ok := m.names[l.Hash]; ok {
+	m.login.mu.Lock()
+	defer m.login.mu.Unlock()
+	if name, ok := m.login.names[l.Hash]; ok {
 		return name
 	}
 	name, err := m.login.keys.unbox(l.Sealed, labelPlace)
 	if err != nil {
 		return ""
 	}
-	if m.names == nil || len(m.names) > FoldersMax+KeywordsMax {
-		m.names = make(map[uint64]string)
+	if m.login.names == nil || len(m.login.names) > FoldersMax+KeywordsMax {
+		m.login.names = make(map[uint64]string)
 	}
-	m.names[l.Hash] = string(name)
-	return m.names[l.Hash]
+	m.login.names[l.Hash] = string(name)
+	return m.login.names[l.Hash]
 }
 
 func (m *Mailbox) nameOf(f *folder) string {

@@ -62,7 +62,7 @@ func (c *conn) open(ctx context.Context, p *imapwire.Parser, s *selection) error
 		return err
 	}
 	f := at.folder
-	s.box, s.view, s.folder, s.toldModSeq = at.box, at.view, f, f.ModSeq
+	s.box, s.view, s.folder, s.toldModSeq = at.box.Select(f), at.view, f, f.ModSeq
 	s.readOnly = s.readOnly || !strings.ContainsAny(string(f.Rights), "ieswt") // RFC 4314, 5.2
 	c.selected, c.condstore = s, condstore
 	c.claimRecent(ctx, 1)

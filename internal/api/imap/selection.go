@@ -15,7 +15,7 @@ import (
 // The client's messages are those of folder and those of expunged, together in the order of their UIDs. A sequence
 // number is a place among them, counted from 1.
 type selection struct {
-	box      *mailbox.Mailbox
+	box      *mailbox.Mailbox // from Select
 	view     *mailbox.View
 	folder   *mailbox.Folder
 	readOnly bool
@@ -98,12 +98,10 @@ func (s *selection) uidsAt(numbers imapwire.Set) (uids imapwire.Set, valid bool)
 
 // folderIn is the folder in a later view; nil: it is gone, closed to her, or not what the client has selected.
 func (s *selection) folderIn(view *mailbox.View) *mailbox.Folder {
-	f := view.ByID(s.folder.ID)
-	if f == nil || !f.Rights.Has("r") || f.UIDValidity != s.folder.UIDValidity ||
-		s.folder.Role == mailbox.Inbox && f.Role != mailbox.Inbox {
-		return nil
+	if f := s.box.Selected(view); f != nil && f.Rights.Has("r") {
+		return f
 	}
-	return f
+	return nil
 }
 
 // advance goes on to a later state of the folder. No sequence number changes: what went is added to expunged.

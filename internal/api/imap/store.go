@@ -2,6 +2,7 @@ package imap
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -55,15 +56,16 @@ func (c *conn) store(ctx context.Context, p *imapwire.Parser) error {
 	if conditional {
 		c.useModSeqs()
 	}
-	// The client may know more by another connection. And nothing is marked as deleted in an inbox that was renamed.
-	deletes := slices.ContainsFunc(change.Add, func(flag string) bool { return strings.EqualFold(flag, `\Deleted`) })
-	if len(uids) > 0 && uids[len(uids)-1].Last >= s.folder.UIDNext || deletes && s.folder.Role == mailbox.Inbox {
+	if len(uids) > 0 && uids[len(uids)-1].Last >= s.folder.UIDNext { // the client may know more by another connection
 		if err := c.poll(ctx); err != nil {
 			return err
 		}
 	}
 	before := s.entries(uids)
 	result, err := s.box.SetFlags(ctx, s.folder.ID, uidsOf(before), change)
+	if errors.Is(err, mailbox.ErrNoFolder) {
+		return errGone
+	}
 	if err == nil {
 		err = c.pollExcept(ctx, uids)
 	}
