@@ -3,9 +3,11 @@ package mailbox
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"math"
 	"slices"
+	"time"
 )
 
 // longAgo is the time of expunging for what is to be forgotten at the next occasion.
@@ -116,41 +118,145 @@ func (t *tx) addMessage(id FolderID, c *storedContent, flags flagSet) (Entry, er
 // Append stores messages in a folder, all or none, and gives their entries in the same order. The errors are
 // ErrNoFolder, ErrDenied, ErrQuota, ErrLimit, and ErrInvalid for a flag.
 func (m *Mailbox) Append(ctx context.Context, id FolderID, messages ...NewMessage) ([]Entry, error) {
-	if len(messages) > AppendMax {
-		return nil, ErrLimit
-	}
+	return m.AppendToEach(ctx, []FolderID{id}, messages...)
+}
+
+// AppendToEach is Append to one folder or more, in one step. The entries are those of the first.
+func (m *Mailbox) AppendToEach(ctx context.Context, ids []FolderID, messages ...NewMessage) ([]Entry, error) {
 	h, err := m.permit(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := h.target(h.known(), id); err != nil { // before anything is stored; the change decides
-		x, err := h.current(ctx)
+	stored, err := h.storeFor(ctx, ids, messages)
+	if err != nil {
+		return nil, err
+	}
+	return h.addStored(ctx, ids, stored)
+}
+
+// AppendAll is Append for any number of messages, which come in batches and have no Once. Each batch is a step that
+// others can see. If one fails, or comes as an error, all are taken back: see takeBack. It gives the new UIDs.
+func (m *Mailbox) AppendAll(ctx context.Context, id FolderID, batches iter.Seq2[[]NewMessage, error]) ([]uint32, error) {
+	first, err := m.permit(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var uids []uint32
+	ours := make(map[blobID]bool) // also those of a step that has not told how it ended
+	appendBatch := func(messages []NewMessage) error {
+		h, err := m.permit(ctx)
+		if err != nil {
+			return err
+		}
+		stored, err := h.storeFor(ctx, []FolderID{id}, messages)
+		if err != nil {
+			return err
+		}
+		for i := range stored {
+			ours[stored[i].entry.blob] = true
+		}
+		added, err := h.addStored(ctx, []FolderID{id}, stored)
+		for i := range added {
+			uids = append(uids, added[i].UID)
+		}
+		return err
+	}
+	for messages, err := range batches {
 		if err == nil {
-			_, err = h.target(x, id)
+			err = appendBatch(messages)
+		}
+		if err != nil && len(ours) > 0 {
+			err = first.takeBack(ctx, id, func(e *Entry) bool { return ours[e.blob] }, err)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	b, err := h.roomForMessages(ctx, messages)
-	if err != nil {
-		return nil, err
+	return uids, nil
+}
+
+// storeFor stores the contents of messages, if it seems that they can go into the folders. addStored decides that.
+func (h *handle) storeFor(ctx context.Context, ids []FolderID, messages []NewMessage) ([]storedContent, error) {
+	if len(messages) > AppendMax {
+		return nil, ErrLimit
 	}
-	stored, err := h.storeContents(ctx, b, messages)
-	if err != nil {
-		return nil, err
-	}
-	return change(ctx, h, func(t *tx) ([]Entry, error) {
-		f, err := t.target(t.before, id)
-		added := make([]Entry, len(stored))
-		for i := 0; err == nil && i < len(stored); i++ {
-			var flags flagSet
-			if flags, err = t.parseFlags(stored[i].flags, t.rights(f).Has("w")); err == nil {
-				added[i], err = t.addMessage(id, &stored[i], flags)
+	for _, id := range ids {
+		if _, err := h.target(h.known(), id); err != nil {
+			x, err := h.current(ctx)
+			if err == nil {
+				_, err = h.target(x, id)
+			}
+			if err != nil {
+				return nil, err
 			}
 		}
-		return added, err
+	}
+	b, err := h.roomForMessages(ctx, slices.Repeat(messages, len(ids))) // copies count each
+	if err != nil {
+		return nil, err
+	}
+	return h.storeContents(ctx, b, messages)
+}
+
+// addStored makes messages of stored contents, with an entry in each folder, and gives those of the first.
+func (h *handle) addStored(ctx context.Context, ids []FolderID, stored []storedContent) ([]Entry, error) {
+	return change(ctx, h, func(t *tx) ([]Entry, error) {
+		added := make([]Entry, len(stored))
+		for n, id := range ids {
+			f, err := t.target(t.before, id)
+			if err != nil {
+				return nil, err
+			}
+			for i := range stored {
+				flags, err := t.parseFlags(stored[i].flags, t.rights(f).Has("w"))
+				switch {
+				case err != nil:
+				case n == 0:
+					added[i], err = t.addMessage(id, &stored[i], flags)
+				default:
+					_, err = t.add(id, added[i], flags)
+				}
+				if err != nil {
+					return nil, err
+				}
+			}
+		}
+		return added, nil
 	})
+}
+
+// takeBackTimeout is how long a caller who has failed, or left, is cleaned up after.
+const takeBackTimeout = 20 * time.Second
+
+// takeBack removes the entries that an operation has put into a folder before it failed, and gives the cause of that.
+// It asks for no right: who may put mail there need not be one who may delete, and may have lost her rights meanwhile.
+// The entries cannot be brought back. If some may be left, the error is trouble of the store, whatever the cause was.
+func (h *handle) takeBack(ctx context.Context, id FolderID, ours func(*Entry) bool, cause error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeBackTimeout)
+	defer cancel()
+	for {
+		more, err := change(ctx, h, func(t *tx) (more bool, _ error) {
+			f := t.before.folders[id]
+			if f == nil {
+				return false, nil
+			}
+			for _, e := range f.All() {
+				if len(t.ownPages) == stepPages {
+					return true, nil
+				}
+				if ours(e) {
+					t.expunge(id, e.UID, longAgo)
+				}
+			}
+			return false, nil
+		})
+		if err != nil {
+			return fmt.Errorf("take back copies after %q: %s", cause.Error(), err.Error())
+		}
+		if !more {
+			return cause
+		}
+	}
 }
 
 // target is a folder into which the caller may put mail. That for rejected mail is none: it does not keep what it has.
@@ -166,8 +272,8 @@ func (h *handle) target(x *index, id FolderID) (*folder, error) {
 type Copied struct{ From, To []uint32 }
 
 // Copy makes new entries for the same messages in a folder of the same mailbox. UIDs that are not there are skipped.
-// It is one atomic step, unless the UIDs are more than 400 and lie over more than 100,000 numbers: then an error leaves
-// the steps before it done, and the result tells them.
+// It is one atomic step, unless the UIDs are more than 400 and lie over more than 100,000 numbers: then others can
+// see the steps. After an error it takes them back; the other changes of entries leave them done.
 func (m *Mailbox) Copy(ctx context.Context, from FolderID, uids []uint32, to FolderID) (Copied, error) {
 	return m.transfer(ctx, from, uids, to, false)
 }
@@ -188,10 +294,20 @@ type transferred struct {
 
 func (m *Mailbox) transfer(ctx context.Context, from FolderID, uids []uint32, to FolderID, move bool) (Copied, error) {
 	var all Copied
+	var last *handle // of the last step that was done
+	failed := func(err error) (Copied, error) {
+		if move || len(all.To) == 0 {
+			return all, err
+		}
+		return Copied{}, last.takeBack(ctx, to, func(e *Entry) bool {
+			_, ours := slices.BinarySearch(all.To, e.UID)
+			return ours
+		}, err)
+	}
 	for step := range steps(uids) {
 		h, err := m.permit(ctx)
 		if err != nil {
-			return all, err
+			return failed(err)
 		}
 		room := h.s.o.Store.Room(ctx, h.bucket)
 		r, err := change(ctx, h, func(t *tx) (transferred, error) {
@@ -204,9 +320,9 @@ func (m *Mailbox) transfer(ctx context.Context, from FolderID, uids []uint32, to
 			return r, err
 		})
 		if err != nil {
-			return all, err
+			return failed(err)
 		}
-		all.From, all.To = append(all.From, r.From...), append(all.To, r.To...)
+		last, all.From, all.To = h, append(all.From, r.From...), append(all.To, r.To...)
 		if h.s.o.Judged != nil && len(r.judged) > 0 {
 			h.s.o.Judged(m, r.judged, r.junk)
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -113,5 +114,23 @@ func TestAChangeOfMoreThanOneCommandTakesAllEntries(t *testing.T) {
 		if v := w.View(m); !slices.Equal(moved.To, uids) || v.ByName("All").Len() != len(uids) || v.ByID(w.inbox).Len() > 0 {
 			t.Errorf("%d were moved, %d are there", len(moved.To), v.ByName("All").Len())
 		}
+	}
+}
+
+func TestACopyOfMoreThanOneCommandIsTakenBackWhenItFails(t *testing.T) {
+	const n = 1 << 17
+	w := worldOf(t, mailboxtest.New(t), 2*n*100-1) // the last copy does not fit
+	ctx, all := t.Context(), w.folder("All")
+	w.Deliver(w.m.Owner, strings.Repeat("x", 100))
+	uids := make([]uint32, n)
+	for i := range uids {
+		uids[i] = uint32(i + 1)
+	}
+	for have := 1; have < n; have *= 2 {
+		w.Must(errOf(w.m.Copy(ctx, w.inbox, uids[:have], w.inbox)))
+	}
+	w.fails("copy", errOf(w.m.Copy(ctx, w.inbox, uids, all)), mailbox.ErrQuota)
+	if f := w.View(w.m).ByID(all); f.UIDNext == 1 || f.Len() > 0 {
+		t.Errorf("%d were copied, and %d are left", f.UIDNext-1, f.Len())
 	}
 }

@@ -47,22 +47,15 @@ func (c *conn) append(ctx context.Context, p *imapwire.Parser) error {
 	if slices.ContainsFunc(messages, func(m mailbox.NewMessage) bool { return m.Content.Size() == 0 }) {
 		return no("CANNOT", "A message is empty. Nothing was stored.")
 	}
-	uids, err := at.add(ctx, messages)
+	added, err := at.box.Append(ctx, at.folder.ID, messages...)
 	if err == nil && at.folder.Rights.Has("r") { // RFC 4315, 3
+		var uids []uint32
+		for i := range added {
+			uids = append(uids, added[i].UID)
+		}
 		c.code = fmt.Sprintf("APPENDUID %d %v", at.folder.UIDValidity, imapwire.SetOf(uids))
 	}
 	return err
-}
-
-func (at *location) add(ctx context.Context, messages []mailbox.NewMessage) (uids []uint32, _ error) {
-	added, err := at.box.Append(ctx, at.folder.ID, messages...)
-	if err != nil {
-		return nil, err
-	}
-	for i := range added {
-		uids = append(uids, added[i].UID)
-	}
-	return uids, nil
 }
 
 // parseTransfer reads the arguments of COPY and MOVE, and finds what they name.
@@ -136,43 +129,39 @@ func (c *conn) move(ctx context.Context, p *imapwire.Parser) error {
 	return c.pollAfterExpunge(ctx)
 }
 
-// copyTo copies all entries, or takes back the copies that it made (RFC 9051, 6.4.7), if she may delete there.
-func (s *selection) copyTo(
-	ctx context.Context, entries []*mailbox.Entry, to *location,
-) (done mailbox.Copied, err error) {
+// copyTo copies all entries or none (RFC 9051, 6.4.7). Another mailbox has other keys: there they are stored again.
+func (s *selection) copyTo(ctx context.Context, entries []*mailbox.Entry, to *location) (mailbox.Copied, error) {
 	if to.box.Owner == s.box.Owner {
-		done, err = s.box.Copy(ctx, s.folder.ID, uidsOf(entries), to.folder.ID)
-	} else {
+		return s.box.Copy(ctx, s.folder.ID, uidsOf(entries), to.folder.ID)
+	}
+	uids, err := to.box.AppendAll(ctx, to.folder.ID, func(yield func([]mailbox.NewMessage, error) bool) {
 		for some := range slices.Chunk(entries, 8) {
-			var uids []uint32
-			if uids, err = s.storeAgain(ctx, some, to); err != nil {
-				break
+			if !s.withMessages(ctx, some, yield) {
+				return
 			}
-			done.From, done.To = append(done.From, uidsOf(some)...), append(done.To, uids...)
 		}
+	})
+	if err != nil {
+		return mailbox.Copied{}, err
 	}
-	if err != nil && len(done.To) > 0 {
-		_, undo := to.box.Expunge(ctx, to.folder.ID, done.To, 0)
-		if undo != nil && !errors.Is(undo, mailbox.ErrDenied) {
-			return done, errTrouble
-		}
-	}
-	return done, err
+	return mailbox.Copied{From: uidsOf(entries), To: uids}, nil
 }
 
-// storeAgain copies into another mailbox, which has other keys.
-func (s *selection) storeAgain(ctx context.Context, entries []*mailbox.Entry, to *location) ([]uint32, error) {
+// withMessages has the messages of entries open while use runs, and gives its answer.
+func (s *selection) withMessages(
+	ctx context.Context, entries []*mailbox.Entry, use func([]mailbox.NewMessage, error) bool,
+) bool {
 	var messages []mailbox.NewMessage
 	for _, e := range entries {
 		content, err := s.box.Open(ctx, e)
 		if err != nil {
-			return nil, err
+			return use(nil, err)
 		}
 		defer content.Close()
 		if content.Locked {
-			return nil, no("CANNOT", "A message is locked since your password was reset.")
+			return use(nil, no("CANNOT", "A message is locked since your password was reset."))
 		}
 		messages = append(messages, mailbox.NewMessage{Content: content, Flags: s.view.FlagsOf(e), Received: e.Received()})
 	}
-	return to.add(ctx, messages)
+	return use(messages, nil)
 }

@@ -290,3 +290,37 @@ func FuzzCommands(f *testing.F) {
 		}
 	})
 }
+
+// The last of 20 messages has a keyword for which the group's mailbox has no room (RFC 9051, 6.4.7).
+func TestACopyThatFailsLeavesNothingAlsoWhereSheMayNotDelete(t *testing.T) {
+	for _, rights := range []string{"lrwi", "lrwite"} {
+		w := newWorld(t)
+		bob := w.Person("bob")
+		w.Group("board", w.ada, bob)
+		ada, c := w.connect("ada"), w.connect("bob")
+		for i := range mailbox.KeywordsMax / 50 {
+			var keywords []string
+			for k := range 50 {
+				keywords = append(keywords, fmt.Sprint("k", 50*i+k))
+			}
+			w.do(ada, "APPEND Shared/board/Sent (%s) {1+}\r\nx", strings.Join(keywords, " "))
+		}
+		w.do(ada, "APPEND Shared/board/INBOX {1+}\r\nx")
+		w.do(ada, "SETACL Shared/board/INBOX bob %s", rights)
+		w.Deliver(mailbox.Owner{Person: bob.ID}, slices.Repeat([]string{"x"}, 20)...)
+		w.do(c, "SELECT INBOX")
+		w.do(c, "STORE 20 FLAGS (more)")
+		for _, command := range []string{"COPY", "MOVE"} {
+			w.expect(c, command+" 1:* Shared/board/INBOX", "NO [LIMIT]")
+			w.expect(ada, "STATUS Shared/board/INBOX (MESSAGES)", "(MESSAGES 1)")
+		}
+		w.expect(c, "STATUS INBOX (MESSAGES)", "(MESSAGES 20)")
+		login, _ := w.LogIn("ada")
+		shared, err := login.Shared(t.Context())
+		w.Must(err)
+		if n := w.View(shared[0]).CanUndelete(); n > 0 {
+			t.Errorf("with %s, the group can bring %d of his messages back", rights, n)
+		}
+		w.expect(c, "COPY 1:19 Shared/board/INBOX", " 1:19 34:52]")
+	}
+}
