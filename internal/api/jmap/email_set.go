@@ -183,17 +183,11 @@ func (c *call) store(ctx context.Context, content message.Content, properties fi
 	if len(folders) == 0 {
 		return nil, invalidProperties("mailboxIds")
 	}
-	added, err := c.box.Append(ctx, folders[0], mailbox.NewMessage{
+	added, err := c.box.AppendToEach(ctx, folders, mailbox.NewMessage{
 		Content: content, Received: received, Flags: cmp.Or(filing.Flags, new(mailbox.FlagChange)).Add,
 	})
 	if c.stepped(err) != nil {
 		return nil, err
-	}
-	if len(folders) > 1 {
-		if _, err := c.box.Refile(ctx, 0, refilings{added[0].Message: {Folders: filing.Folders}}); c.stepped(err) != nil {
-			_, undo := c.box.Expunge(ctx, folders[0], []uint32{added[0].UID}, 0)
-			return nil, cmp.Or(undo, err)
-		}
 	}
 	return identify(&added[0]), nil
 }

@@ -164,6 +164,10 @@ func TestAFolderThatIsClosedToSomebodyGivesHimNothing(t *testing.T) {
 	}
 	expect("lrs", "Email/set", `"destroy": ["M1"]`, "forbidden")
 	expect("lrs", "Email/set", `"update": {"M1": {"keywords/$flagged": true}}`, "forbidden")
+	// He may put mail into the inbox, but not into the folder 2, and could not take it out again.
+	w.Must(shared[0].SetACL(t.Context(), 2, mailbox.Members, new(mailbox.Rights("lr"))))
+	expect("lri", "Email/import", `"emails": {"a": {"blobId": "B1", "mailboxIds": {"F1": true, "F2": true}}}`, "forbidden")
+	expect("lri", "Email/query", `"calculateTotal": true`, `"total":1`)
 	expect("l", "Email/get", `"ids": ["M1"]`, `"notFound":["M1"]`)
 	expect("l", "Email/parse", `"blobIds": ["B1"]`, `"notFound":["B1"]`)
 	expect("", "Email/changes", `"sinceState": "`+before.State+`"`, "cannotCalculateChanges")
