@@ -32,7 +32,7 @@ const (
 	mistakesMax = 20
 )
 
-var errDismissed = errors.New("smtp: too many mistakes")
+var errDismissed = errors.New("smtp: the client was sent away")
 
 // conn stands between go-smtp and the network, below TLS.
 type conn struct {
@@ -150,15 +150,21 @@ func (c *conn) reset() {
 	c.mu.unused = max(0, c.mu.unused)
 }
 
-// mistakes counts so many more, and tells whether they are too many. Then nothing more is read.
+// mistakes counts so many more, and tells whether the client is sent away, for too many or by dismiss.
 func (c *conn) mistakes(n int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.mu.mistakes += n; c.mu.mistakes <= mistakesMax || c.trusted {
-		return false
+	if c.mu.mistakes += n; c.mu.mistakes > mistakesMax && !c.trusted {
+		c.mu.failed = errDismissed
 	}
+	return errors.Is(c.mu.failed, errDismissed)
+}
+
+// dismiss sends the client away: nothing more is read, and what was read already is not carried out.
+func (c *conn) dismiss() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.mu.failed = errDismissed
-	return true
 }
 
 // transfer reads a message, and gives its client time for what has come.

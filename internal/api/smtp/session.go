@@ -217,7 +217,14 @@ func (s *session) withMessage(r io.Reader, take func(context.Context, *transacti
 		admission.Permit(ctx)
 		incoming := &transfer{r: r, conn: s.conn, deadline: time.Now().Add(transferGrace)}
 		defer func() { s.conn.server.spooled.Add(-incoming.held) }()
+		data := &lines{r: r}
+		if !chunked {
+			incoming.r = data
+		}
 		f, err := s.Spool.Take(incoming)
+		if data.at == atEnd {
+			s.conn.dismiss()
+		}
 		switch {
 		case errors.Is(incoming.err, gosmtp.ErrDataTooLarge):
 			return errTooLarge

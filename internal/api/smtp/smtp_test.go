@@ -170,7 +170,10 @@ func TestAScriptOnThisMachineNeedsNoDNSAndItsBytesAreKept(t *testing.T) {
 
 func TestABareLFSmugglesNothingIn(t *testing.T) {
 	w := newWorld(t, MX, here)
-	for i, end := range []string{"\n.\n", "\n.\r\n", "\r\n.\n", "\r.\r", "\r.\r\n", "\r\n.\r", "\r\n\x00.\r\n"} {
+	for i, end := range []string{
+		"\n.\n", "\n.\r\n", "\r\n.\n", "\r.\r", "\r.\r\n", "\r\n.\r", "\r\n\x00.\r\n",
+		"\r\r\n.\n", "\r\r\n.\r", "\r\r.\r\n", "\r\r\n\n.\r\n", "\r\r\n.\r\r\n",
+	} {
 		const smuggled = "MAIL FROM:<boss@example.org>\r\nRCPT TO:<ada@example.org>\r\nDATA\r\nPay!\r\n"
 		w.greet().data().say(letter+"x"+end+smuggled+".\r\nQUIT", 250, 221)
 		if got := w.inbox(i + 1)[i]; !strings.HasSuffix(got, smuggled) {
@@ -309,5 +312,37 @@ func TestLargeMessagesThatLingerLeaveRoomForSmallOnes(t *testing.T) {
 	fast := &transfer{r: strings.NewReader(large), conn: &conn{server: w.server}, deadline: time.Now()}
 	if io.Copy(io.Discard, fast); time.Until(fast.deadline) > transferGrace {
 		t.Errorf("a fast start has earned %v", time.Until(fast.deadline))
+	}
+}
+
+func TestALineMayEndInAnyNumberOfCRs(t *testing.T) {
+	w := newWorld(t, MX, here)
+	var texts []string
+	for n := 1; n <= 4; n++ {
+		end := strings.Repeat("\r", n) + "\n"
+		texts = append(texts, letter+"x"+end, letter+end, letter+"x"+end+"."+end+".y"+end+".\r\n"+end+end+"z"+end)
+	}
+	for i, text := range texts {
+		c := w.greet()
+		if i%2 == 0 {
+			c.secure()
+		}
+		c.conn.SetDeadline(time.Now().Add(20 * time.Second))
+		c.data().say(strings.ReplaceAll(text, "\n.", "\n..")+".", 250)
+		if got := w.inbox(i + 1)[i]; !strings.HasSuffix(got, "+0000\r\n"+text) {
+			t.Errorf("got %q, want %q", got, text)
+		}
+	}
+}
+
+// The next commands are skipped as if they were of the message, and so the content of their chunk would be read.
+func TestNothingIsCarriedOutAfterAMessageThatEndsInCRCRLF(t *testing.T) {
+	w := newWorld(t, MX, here)
+	const envelope = "MAIL FROM:<boss@example.org>\r\nRCPT TO:<ada@example.org>\r\n"
+	const chunk = "x\r\n.\r\n" + envelope + "DATA\r\nPay!\r\n.\r\n"
+	c := w.greet().data().say(fmt.Sprintf("%sx\r\r\n.\r\n%sBDAT %d LAST\r\n%s", letter, envelope, len(chunk), chunk), 250, 421)
+	io.Copy(io.Discard, c.conn)
+	if got := w.inbox(1)[0]; !strings.HasSuffix(got, letter+"x\r\r\n") {
+		t.Errorf("got %q", got)
 	}
 }
