@@ -136,7 +136,9 @@ func (m *Mailbox) AppendToEach(ctx context.Context, ids []FolderID, messages ...
 
 // AppendAll is Append for any number of messages, which come in batches and have no Once. Each batch is a step that
 // others can see. If one fails, or comes as an error, all are taken back: see takeBack. It gives the new UIDs.
-func (m *Mailbox) AppendAll(ctx context.Context, id FolderID, batches iter.Seq2[[]NewMessage, error]) ([]uint32, error) {
+func (m *Mailbox) AppendAll(
+	ctx context.Context, id FolderID, batches iter.Seq2[[]NewMessage, error],
+) ([]uint32, error) {
 	first, err := m.permit(ctx)
 	if err != nil {
 		return nil, err

@@ -189,7 +189,9 @@ func (b *browser) sendPage(page seen, fields ...string) seen {
 
 // Bob writes to Ada and to somebody elsewhere. Ada has her copy when the store times out on the queue.
 func TestSendPressedAgainAfterATimeOutDoublesNoMessage(t *testing.T) {
-	typed := []string{"To", "Ada <ada@example.org>;zoe@far.test", "subject", "Plums ", "text", "Ripe.\r\nCome!", "file", "1"}
+	typed := []string{
+		"To", "Ada <ada@example.org>;zoe@far.test", "subject", "Plums ", "text", "Ripe.\r\nCome!", "file", "1",
+	}
 	type pages struct{ first, refusal seen }
 	for name, c := range map[string]struct {
 		again func(*browser, pages) seen

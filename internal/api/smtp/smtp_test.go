@@ -340,7 +340,8 @@ func TestNothingIsCarriedOutAfterAMessageThatEndsInCRCRLF(t *testing.T) {
 	w := newWorld(t, MX, here)
 	const envelope = "MAIL FROM:<boss@example.org>\r\nRCPT TO:<ada@example.org>\r\n"
 	const chunk = "x\r\n.\r\n" + envelope + "DATA\r\nPay!\r\n.\r\n"
-	c := w.greet().data().say(fmt.Sprintf("%sx\r\r\n.\r\n%sBDAT %d LAST\r\n%s", letter, envelope, len(chunk), chunk), 250, 421)
+	next := fmt.Sprintf("%sBDAT %d LAST\r\n%s", envelope, len(chunk), chunk)
+	c := w.greet().data().say(letter+"x\r\r\n.\r\n"+next, 250, 421)
 	io.Copy(io.Discard, c.conn)
 	if got := w.inbox(1)[0]; !strings.HasSuffix(got, letter+"x\r\r\n") {
 		t.Errorf("got %q", got)
