@@ -53,7 +53,8 @@ func (s *Service) mail(ctx context.Context, out *outgoing, to string, event *ica
 	if err := letter.Write(&written); err != nil {
 		return err
 	}
-	_, err = s.o.MTA.Submit(ctx, by.person, from, []string{to}, bytes.NewReader(written.Bytes()))
+	once := fmt.Sprintf("invitation %q %q %d", out.From, event.UID, out.Stamp) // it leaves the outbox only afterwards
+	_, err = s.o.MTA.SubmitOnce(ctx, by.person, from, []string{to}, bytes.NewReader(written.Bytes()), once)
 	return err
 }
 

@@ -1,13 +1,16 @@
 package calendar_test
 
 import (
+	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"grange/internal/calendar"
+	"grange/internal/id"
 	"grange/internal/mailbox/mailboxtest"
 	"grange/internal/message"
 	"grange/internal/mta"
@@ -213,6 +216,25 @@ func TestInvitationsKeepToHerLimitsForMailAndWaitInTheOutbox(t *testing.T) {
 	w.Must(w.MTA.ChangeLimits(ctx, mailboxtest.Operator, w.ada.ID, mta.LimitsChange{Stopped: new(true)}))
 	w.move(w.edit(w.Calendar("ada")), time.Hour)
 	w.has(w.text(w.Calendar("ada")), "SCHEDULE-STATUS=5.1:mailto:zoe", "SCHEDULE-STATUS=5.1:mailto:yves")
+}
+
+func TestAnInvitationThatLeftButStaysInTheOutboxDoesNotLeaveAgain(t *testing.T) {
+	w := newWorld(t)
+	far, hers, written := w.Internet.Server("far.test"), w.Calendar("ada"), 0
+	outboxKey := regexp.MustCompile(`x/[0-9a-f]{12}`)
+	w.Groups.Before(func(_ id.Group, command []byte) error {
+		if outboxKey.Match(command) {
+			if written++; written == 2 { // the first has put it there
+				return errors.New("the node dies")
+			}
+		}
+		return nil
+	})
+	w.put(hers, "a", at(1, 9, 10), byAda, withZoe)
+	w.is(len(w.mailed(far)), "1")
+	w.Pass(time.Hour)
+	w.Must(w.Elsewhere().Calendars.Resend(t.Context()))
+	w.is([]int{written, len(w.mailed(far))}, "[3 1]")
 }
 
 func (w *world) van() *calendar.Collection {
