@@ -231,7 +231,8 @@ func TestSpreadsheetPutsNobodyOnTheRollUnseen(t *testing.T) {
 	}
 	b.is("true", b.csv() == empty)
 
-	const file = "sep=;\rMembres 2040\rNom;Prénom;Adresse e-mail;Date d’entrée;Date de sortie;Date de naissance;Tél;Note\r" +
+	const file = "sep=;\rMembres 2040\r" +
+		"Nom;Prénom;Adresse e-mail;Date d’entrée;Date de sortie;Date de naissance;Tél;Note\r" +
 		"Martin;Zoé;zoe@example.org;01/02/2020;30/06/2021;03/04/1990;06.12.34.56.78;\r"
 	done, err := b.Affairs.ImportCSV(t.Context(), b.secretary, []byte(file))
 	b.is("1 These columns are not known, and were left out: Date de naissance, Tél. <nil>",

@@ -67,8 +67,9 @@ func ReadTable(data []byte) (rows []Row, _ error) {
 	if len(data) > CSVMax {
 		return nil, Refuse(phrase.New("affairs.too-many"))
 	}
-	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(TextOf(data)) // Excel still offers CR alone
-	if strings.Contains(text, `="`) {                                           // ="0012" keeps its zeros in a spreadsheet, and is no CSV
+	// Excel still offers line ends of CR alone.
+	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(TextOf(data))
+	if strings.Contains(text, `="`) { // ="0012" keeps its zeros in a spreadsheet, and is no CSV
 		text = regexp.MustCompile(`(?m)(^|;)=("[^";,\n]+")`).ReplaceAllString(text, "$1$2")
 	}
 	r := csv.NewReader(strings.NewReader(text))
