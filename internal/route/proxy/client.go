@@ -2,11 +2,9 @@ package proxy
 
 import (
 	"errors"
-	"io"
 	"mime"
 	"net/http"
 	"net/netip"
-	"os"
 	"sync"
 	"time"
 
@@ -19,6 +17,7 @@ type client struct {
 	http.ResponseWriter
 	control *http.ResponseController
 	stall   time.Duration
+	upload  *upload // nil: the request has no body
 }
 
 // Unwrap is for http.ResponseController.
@@ -31,6 +30,15 @@ func (c *client) within(what func() error) error {
 	return what()
 }
 
+// WriteHeader implements http.ResponseWriter. An answer that overtakes its upload is the last one on a connection of
+// HTTP/1: the rest may never come or be broken, and must not be taken for another request (RFC 9112, 9.3).
+func (c *client) WriteHeader(status int) {
+	if u := c.upload; status >= http.StatusOK && u != nil && u.http1 && !u.whole.Load() {
+		c.Header().Set("Connection", "close")
+	}
+	c.ResponseWriter.WriteHeader(status)
+}
+
 // Write implements http.ResponseWriter.
 func (c *client) Write(p []byte) (n int, err error) {
 	err = c.within(func() (err error) { n, err = c.ResponseWriter.Write(p); return err })
@@ -39,22 +47,6 @@ func (c *client) Write(p []byte) (n int, err error) {
 
 // FlushError is for http.ResponseController.
 func (c *client) FlushError() error { return c.within(c.control.Flush) }
-
-// upload is the body of a request. A client that sends nothing for a while is given up.
-type upload struct {
-	io.ReadCloser
-	from *client
-}
-
-// Read implements io.Reader.
-func (u *upload) Read(p []byte) (int, error) {
-	_ = u.from.control.SetReadDeadline(time.Now().Add(u.from.stall))
-	n, err := u.ReadCloser.Read(p)
-	if !errors.Is(err, os.ErrDeadlineExceeded) { // else the server is not to wait for the rest either
-		_ = u.from.control.SetReadDeadline(time.Time{})
-	}
-	return n, err
-}
 
 // lasts tells whether an answer may go on for days.
 func lasts(answer *http.Response) bool {

@@ -22,6 +22,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"io"
 	"log/slog"
 	"maps"
 	"net"
@@ -240,7 +241,9 @@ func (s *served) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer func() { stay() }()
 	r = r.WithContext(ctx)
 	if r.Body != http.NoBody {
-		r.Body = &upload{r.Body, c}
+		c.upload = newUpload(r, c.control, s.p.o.Stall)
+		defer c.upload.end()
+		r.Body = io.NopCloser(c.upload) // the server closes the body
 	}
 	(&httputil.ReverseProxy{
 		Rewrite: func(pr *httputil.ProxyRequest) {
