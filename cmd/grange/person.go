@@ -323,13 +323,15 @@ func (a *app) personExportCommand() *cobra.Command {
 		Use:   "export PERSON FILE",
 		Short: "Write everything about a person into a ZIP file",
 		Args:  exactly("PERSON", "FILE"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) (err error) {
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			f, err := os.OpenFile(args[1], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 			if err != nil {
 				return err
 			}
-			defer func() { err = errors.Join(err, f.Close()) }()
-			return c.ExportPerson(ctx, args[0], f)
+			if err := errors.Join(c.ExportPerson(ctx, args[0], f), f.Close()); err != nil {
+				return errors.Join(err, os.Remove(args[1])) // it would stand in the way of the next try
+			}
+			return nil
 		}),
 	}
 }

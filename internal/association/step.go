@@ -96,6 +96,15 @@ func (s *Service) Peek(ctx context.Context, partition string, f func(*Step) erro
 	return err
 }
 
+// Used tells whether the affairs may have stored anything. Unlike a step, it does not make their bucket.
+func (s *Service) Used(ctx context.Context) (bool, error) {
+	_, err := s.Store.Bucket(ctx, bucketName)
+	if errors.Is(err, store.ErrNoBucket) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
 func (s *Service) attempt(
 	ctx context.Context, partition string, stores bool, f func(*Step) error,
 ) (again bool, _ error) {

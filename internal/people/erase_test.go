@@ -41,7 +41,7 @@ func TestExportHasEverythingAboutAPerson(t *testing.T) {
 	w.write("photos", "../escape.txt", "nowhere else")
 	w.logIn()
 	var raw bytes.Buffer
-	if err := w.Export(t.Context(), w.ada.ID, &raw); err != nil {
+	if err := w.Export(t.Context(), w.ada.ID, &raw, people.ExportOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	archive, err := zip.NewReader(bytes.NewReader(raw.Bytes()), int64(raw.Len()))

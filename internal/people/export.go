@@ -29,14 +29,17 @@ type export struct {
 	Journal   []Entry   `json:"journal"`
 }
 
-// Export writes everything about a person as a ZIP archive: person.json, and all that her buckets hold, as files. Only
-// her own login opens her mail, calendars and contacts: the archive says that they are missing.
-func (s *People) Export(ctx context.Context, personID string, w io.Writer) error {
-	return s.ExportWith(ctx, personID, w, nil)
+// ExportOptions add what the services above this package have of a person. Each may be nil.
+type ExportOptions struct {
+	// Records adds what needs no key of hers.
+	Records func(context.Context, *Person, *zip.Writer) error
+	// Sealed adds her mail, calendars and contacts, which only her own login opens. Without it, the archive says that
+	// they are missing.
+	Sealed func(*zip.Writer) error
 }
 
-// ExportWith is Export with a function that adds those, unless that is nil.
-func (s *People) ExportWith(ctx context.Context, personID string, w io.Writer, sealed func(*zip.Writer) error) error {
+// Export writes everything about a person as a ZIP archive: person.json, and all that her buckets hold, as files.
+func (s *People) Export(ctx context.Context, personID string, w io.Writer, o ExportOptions) error {
 	p, err := s.Person(ctx, personID)
 	if err != nil {
 		return err
@@ -65,15 +68,21 @@ func (s *People) ExportWith(ctx context.Context, personID string, w io.Writer, s
 			return x.bucket(ctx, b)
 		}
 		const missing = `your mail, calendars and contacts (log in with your password, and download "My data")`
-		if sealed == nil && !slices.Contains(x.leftOut, missing) {
+		if o.Sealed == nil && !slices.Contains(x.leftOut, missing) {
 			x.leftOut = append(x.leftOut, missing)
 		}
 		return nil
 	})
-	if err == nil && sealed != nil {
-		err = sealed(archive)
+	if err == nil && o.Records != nil {
+		err = o.Records(ctx, p, archive)
 	}
-	return errors.Join(err, x.tellLeftOut(), archive.Close())
+	if err == nil && o.Sealed != nil {
+		err = o.Sealed(archive)
+	}
+	if err != nil {
+		return err // without its directory, the archive does not look whole
+	}
+	return errors.Join(x.tellLeftOut(), archive.Close())
 }
 
 func (s *People) about(ctx context.Context, p *Person) (*export, error) {

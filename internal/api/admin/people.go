@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"grange/internal/association/vote"
 	"grange/internal/catalog"
 	"grange/internal/people"
 )
@@ -24,7 +25,7 @@ type People interface {
 	Update(ctx context.Context, by people.Actor, personID string, u people.PersonUpdate) (*people.Person, error)
 	SetState(ctx context.Context, by people.Actor, personID string, state people.State) (*people.Person, error)
 	Erase(ctx context.Context, by people.Actor, personID string) error
-	Export(ctx context.Context, personID string, w io.Writer) error
+	Export(ctx context.Context, personID string, w io.Writer, o people.ExportOptions) error
 	MakeAdministrator(ctx context.Context, by people.Actor, personID string) error
 	RecoveryLink(
 		ctx context.Context, by people.Actor, personID string, associationKey []byte,
@@ -244,7 +245,11 @@ func (s *Server) exportPerson(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/zip")
 	w.Header().Set("Content-Disposition", `attachment; filename="`+p.Name+`.zip"`)
-	if err := s.o.People.Export(r.Context(), p.ID, w); err != nil {
+	var o people.ExportOptions
+	if s.o.Affairs != nil {
+		o.Records = vote.New(s.o.Affairs).Export
+	}
+	if err := s.o.People.Export(r.Context(), p.ID, w, o); err != nil {
 		s.log.LogAttrs(r.Context(), slog.LevelWarn, "export broken off", slog.String("request_id", requestID(r.Context())),
 			slog.Any("error", err))
 		panic(http.ErrAbortHandler)

@@ -2,7 +2,6 @@ package console
 
 import (
 	"archive/zip"
-	"cmp"
 	"errors"
 	"io"
 	"log/slog"
@@ -25,7 +24,11 @@ func showData(c *call) error {
 // downloadData sends everything about who asks, as a ZIP archive.
 func downloadData(c *call) error {
 	return c.sendExport(c.person().Name+".zip", "application/zip", func(w io.Writer) error {
-		return c.server.o.People.ExportWith(c.ctx, c.person().ID, w, c.sealedExport())
+		o := people.ExportOptions{Sealed: c.sealedExport()}
+		if c.server.o.Affairs != nil {
+			o.Records = c.server.votes.Export
+		}
+		return c.server.o.People.Export(c.ctx, c.person().ID, w, o)
 	})
 }
 
@@ -43,7 +46,7 @@ func (c *call) sealedExport() func(*zip.Writer) error {
 		if err == nil && c.server.o.Calendars != nil {
 			err = c.exportCollections(archive)
 		}
-		return cmp.Or(err, c.exportMembership(archive))
+		return err
 	}
 }
 

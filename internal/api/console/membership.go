@@ -1,9 +1,7 @@
 package console
 
 import (
-	"archive/zip"
 	"cmp"
-	"encoding/json"
 	"io"
 	"strings"
 
@@ -109,31 +107,4 @@ func sendReceipt(c *call, a *affairs) error {
 	}
 	return c.sendExport(slug(c.language.say("phrase.receipt", c.param("payment")))+".pdf", "application/pdf",
 		func(w io.Writer) error { return a.WriteReceipt(w, c.language.phrases(), p, c.param("payment")) })
-}
-
-// exportMembership adds what the register and the votes say of her to the archive of all her data.
-func (c *call) exportMembership(archive *zip.Writer) error {
-	a, err := c.Affairs()
-	if a == nil || !a.On {
-		return err
-	}
-	add := func(name string, content any) error {
-		file, err := archive.CreateHeader(&zip.FileHeader{Name: name, Modified: c.server.o.Now()})
-		if err != nil {
-			return err
-		}
-		return json.NewEncoder(file).Encode(content)
-	}
-	parties, err := a.service.PartiesOf(c.ctx, c.person().ID)
-	if err == nil && len(parties) > 0 {
-		err = add("membership.json", parties)
-	}
-	if err != nil {
-		return err
-	}
-	parts, err := c.server.votes.Parts(c.ctx, c.person())
-	if len(parts) == 0 {
-		return err
-	}
-	return add("votes.json", parts)
 }

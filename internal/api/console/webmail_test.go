@@ -19,6 +19,7 @@ import (
 	"grange/internal/mailbox/migrate"
 	"grange/internal/mta"
 	"grange/internal/mta/mtatest"
+	"grange/internal/people"
 	"grange/internal/store"
 )
 
@@ -104,7 +105,7 @@ func TestHerDataHasHerMailOnlyWhenSheAsksForIt(t *testing.T) {
 	w := newWorld(t)
 	w.withWebmail().Deliver(mailbox.Owner{Person: w.bob.ID}, "Subject: dear bob\r\n\r\n")
 	var operators strings.Builder
-	w.must(w.people.Export(t.Context(), w.bob.ID, &operators))
+	w.must(w.people.Export(t.Context(), w.bob.ID, &operators, people.ExportOptions{}))
 	for _, c := range [][3]string{
 		{w.browser().logIn("bob").exchange(http.MethodPost, "/account/data", "", "").text, "mail/INBOX.mbox", "dear bob"},
 		{operators.String(), "not-exported.txt", "your mail"},

@@ -1,7 +1,9 @@
 package vote
 
 import (
+	"archive/zip"
 	"context"
+	"encoding/json"
 	"errors"
 	"slices"
 
@@ -29,9 +31,35 @@ type OwnBallot struct {
 	Says string `json:"says,omitempty"`
 }
 
-// Parts lists those of all voters for which a person has logged in. It reads every sitting: it is for the archive of
-// her data, not for pages.
-func (s Service) Parts(ctx context.Context, p *people.Person) (all []Part, _ error) {
+// Export adds what the register and the votes have of a person to the archive of her data, as membership.json and
+// votes.json. It does so also while the affairs are turned off, since that deletes nothing.
+func (s Service) Export(ctx context.Context, p *people.Person, archive *zip.Writer) error {
+	if used, err := s.Affairs.Used(ctx); !used {
+		return err
+	}
+	add := func(name string, content any) error {
+		file, err := archive.CreateHeader(&zip.FileHeader{Name: name, Modified: s.Affairs.Now()})
+		if err != nil {
+			return err
+		}
+		return json.NewEncoder(file).Encode(content)
+	}
+	parties, err := s.Affairs.PartiesOf(ctx, p.ID)
+	if err == nil && len(parties) > 0 {
+		err = add("membership.json", parties)
+	}
+	if err != nil {
+		return err
+	}
+	parts, err := s.parts(ctx, p)
+	if len(parts) == 0 {
+		return err
+	}
+	return add("votes.json", parts)
+}
+
+// parts lists those of all voters for which a person has logged in. It reads every sitting, so it is not for pages.
+func (s Service) parts(ctx context.Context, p *people.Person) (all []Part, _ error) {
 	var ids []string
 	err := s.Affairs.Peek(ctx, listPartition, func(t *association.Step) error {
 		for _, prefix := range []string{Series{Assemblies: true}.key(), Series{}.key()} {

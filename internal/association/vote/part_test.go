@@ -16,7 +16,7 @@ func TestHerDataHasHerOwnBallotsAndNoMarkThatIsNotPublished(t *testing.T) {
 			w.finish(r)
 		}
 	}
-	parts, err := w.Parts(w.ctx, her.Person)
+	parts, err := w.parts(w.ctx, her.Person)
 	w.Must(err)
 	w.equal(len(parts), 3)
 	for _, want := range []OwnBallot{
@@ -27,6 +27,6 @@ func TestHerDataHasHerOwnBallotsAndNoMarkThatIsNotPublished(t *testing.T) {
 		}
 	}
 	stranger, _ := w.Login("stranger")
-	parts, err = w.Parts(w.ctx, stranger)
+	parts, err = w.parts(w.ctx, stranger)
 	w.equal([]any{parts, err}, "[[] <nil>]")
 }
