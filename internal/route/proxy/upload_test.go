@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"os"
+	"sync"
 	"testing"
 	"time"
 
@@ -112,5 +113,61 @@ func TestAConnectionServesOnAfterAWholeUpload(t *testing.T) {
 			t.Fatalf("got %q, %v, want %q", text, err, said)
 		}
 		time.Sleep(300 * time.Millisecond) // no time of the upload runs on
+	}
+}
+
+// Whoever gives up first, and whenever: the process lives, and every request gives its place back.
+func TestUploadsThatEndAtAnyMomentLeaveNothingBehind(t *testing.T) {
+	arrived := make(chan bool, 1)
+	f := serve(t, proxy.Options{}, program(t, func(w http.ResponseWriter, r *http.Request) {
+		arrived <- true
+		switch r.URL.Path {
+		case "/refuse":
+			refuser(w, r)
+		case "/read":
+			io.Copy(io.Discard, r.Body)
+		default:
+			c, _, err := http.NewResponseController(w).Hijack()
+			if err != nil {
+				return
+			}
+			defer c.Close()
+			if r.URL.Path == "/switch" {
+				io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
+				io.Copy(io.Discard, c)
+			}
+		}
+	}).URL)
+	awaitEnd := func(what string) {
+		select {
+		case <-f.answers:
+		case <-time.After(20 * time.Second):
+			t.Fatalf("%s: the request outlives its client", what)
+		}
+	}
+	for _, path := range []string{"/refuse", "/read", "/switch", "/hang-up"} {
+		for _, patience := range []time.Duration{0, time.Millisecond, 10 * time.Millisecond} {
+			for _, header := range []string{"A: b", "Expect: 100-continue", "Connection: Upgrade\r\nUpgrade: websocket"} {
+				c, _ := f.connect(t)
+				fmt.Fprintf(c, "PUT %s HTTP/1.1\r\nHost: %s\r\nContent-Length: 9\r\n%s\r\n\r\nabc", path, host, header)
+				<-arrived
+				time.Sleep(patience)
+				c.Close()
+				awaitEnd(path + " with " + header)
+			}
+			body, mouth := io.Pipe()
+			var sending sync.WaitGroup
+			sending.Go(func() {
+				<-arrived
+				io.WriteString(mouth, "abc")
+				time.Sleep(patience)
+				mouth.CloseWithError(io.ErrUnexpectedEOF)
+			})
+			if answer, err := f.Client().Do(f.request(t, http.MethodPut, path, body)); err == nil {
+				answer.Body.Close()
+			}
+			sending.Wait()
+			awaitEnd(path + " over HTTP/2")
+		}
 	}
 }
