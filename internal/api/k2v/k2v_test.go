@@ -51,6 +51,16 @@ func newWorld(t *testing.T, change ...func(*k2v.Options)) *world {
 	}}
 }
 
+// awaitWaiters returns when so many requests wait.
+func (w *world) awaitWaiters(n int) {
+	for deadline := time.Now().Add(30 * time.Second); w.waiters.Count() != n; time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			w.t.Errorf("%d requests wait, want %d", w.waiters.Count(), n)
+			return
+		}
+	}
+}
+
 type reply struct {
 	status int
 	header http.Header
@@ -451,6 +461,7 @@ func TestWhoLeavesMakesRoomForOthers(t *testing.T) {
 				t.Errorf("who leaves got %v", err)
 			}
 		}()
+		w.awaitWaiters(1)
 		time.Sleep(long)
 		if r := w.do("GET", "/box/p", "sort_key=k&timeout=1&causality_token="+token, ""); r.status != 503 {
 			t.Errorf("a second one that waits got %d %s", r.status, r.body)
@@ -463,6 +474,7 @@ func TestWhoLeavesMakesRoomForOthers(t *testing.T) {
 		if e := <-ended; e.Operation != "PollItem" || e.Duration < long || e.AccessKey != "tester" {
 			t.Errorf("got %+v", e)
 		}
+		w.awaitWaiters(0)
 	}
 	if r := w.do("GET", "/box/p", "sort_key=k&timeout=1&causality_token="+token, ""); r.status != 304 {
 		t.Errorf("got %d %s", r.status, r.body)
@@ -485,7 +497,7 @@ func TestWhoWaitsIsShownNothingOnceTheKeyIsGone(t *testing.T) {
 	var others sync.WaitGroup
 	defer others.Wait()
 	others.Go(func() {
-		time.Sleep(20 * time.Millisecond)
+		w.awaitWaiters(1)
 		if err := w.Catalog.DeleteKey(context.Background(), "tester"); err != nil {
 			t.Error(err)
 		}
