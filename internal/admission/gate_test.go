@@ -275,9 +275,11 @@ func TestAnAnswerThatTakesLongIsNoFaultOfTheClient(t *testing.T) {
 		t.Fatal(err)
 	}
 	g := admission.New(admission.Options{Bytes: admission.ConnectionBytes, Patience: patience, HeaderBytesMax: 1000})
+	began := make(chan struct{})
 	s := &http.Server{
 		ConnContext: g.ConnContext, ConnState: g.ConnState, ReadHeaderTimeout: time.Minute,
 		Handler: g.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			close(began)
 			select {
 			case <-r.Context().Done():
 				t.Errorf("the request was ended: %v", context.Cause(r.Context()))
@@ -290,7 +292,11 @@ func TestAnAnswerThatTakesLongIsNoFaultOfTheClient(t *testing.T) {
 	w := &server{t, g, l.Addr().String()}
 	c := w.from("127.0.0.2")
 	c.say(get("/"))
-	time.Sleep(patience / 3)
+	select {
+	case <-began:
+	case <-time.After(20 * time.Second):
+		t.Fatal("the request is not served")
+	}
 	for range 10 {
 		w.from("127.0.0.3")
 	}

@@ -197,9 +197,9 @@ func TestExpelledNodeIsCutOffAtOnce(t *testing.T) {
 		_, down := two.events.lists()
 		return hasError(down, tlsnet.ErrNotWelcome)
 	})
-	if err := one.Send(two.ID(), transport.Log, nil); !errors.Is(err, transport.ErrUnreachable) {
-		t.Errorf("send to it: got %v, want ErrUnreachable", err)
-	}
+	eventually(t, "nothing is sent to it", func() bool { // the way to it is closed a moment after that from it
+		return errors.Is(one.Send(two.ID(), transport.Log, nil), transport.ErrUnreachable)
+	})
 	if err := two.Send(one.ID(), transport.Log, []byte("after")); !errors.Is(err, transport.ErrUnreachable) {
 		t.Errorf("send from it: got %v, want ErrUnreachable", err)
 	}

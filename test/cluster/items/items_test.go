@@ -3,6 +3,7 @@ package items_test
 import (
 	"context"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,12 +25,21 @@ func TestHistoryOfAStoreThatIsRightIsAccepted(t *testing.T) {
 		Bucket: "box", AccessKey: "tester", SecretKey: "testersecret", Region: "grange", Seed: 1, Clients: 4,
 		Round: 500 * time.Millisecond,
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-	defer cancel()
+	kinds := []string{"read", "scan", "poll", "write", "delete", "batch"}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	go func() { // deletions are rare, and a busy machine gets less done
+		defer cancel()
+		for time.Sleep(2 * time.Second); ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+			_, counts, _ := l.Result()
+			if !slices.ContainsFunc(kinds, func(kind string) bool { return counts[kind] == 0 }) {
+				return
+			}
+		}
+	}()
 	l.Run(ctx)
 	l.Final(t.Context())
 	ops, counts, failed := l.Result()
-	for _, kind := range []string{"read", "scan", "poll", "write", "delete", "batch"} {
+	for _, kind := range kinds {
 		if counts[kind] == 0 {
 			t.Errorf("nobody did a %s: %v", kind, counts)
 		}

@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -72,7 +73,7 @@ func (l *Load) Now() time.Duration { return time.Since(l.began) }
 func (l *Load) Result() (ops []itemtest.Op, counts map[string]int, failed int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.Clone(l.mu.ops), l.mu.counts, l.mu.failed
+	return slices.Clone(l.mu.ops), maps.Clone(l.mu.counts), l.mu.failed
 }
 
 // Run lets the clients of all nodes work until ctx ends, and waits for the answers that they wait for.
