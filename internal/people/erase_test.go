@@ -3,6 +3,7 @@ package people_test
 import (
 	"archive/zip"
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"strings"
@@ -32,6 +33,21 @@ func (w *world) write(bucket, key, text string) {
 	})
 	if err != nil {
 		w.Fatal(err)
+	}
+}
+
+func TestAnExportThatFailsDoesNotLookWhole(t *testing.T) {
+	w := newWorld(t)
+	w.write("photos", "cat.txt", strings.Repeat("a cat", 10_000))
+	var raw bytes.Buffer
+	err := w.Export(t.Context(), w.ada.ID, &raw, people.ExportOptions{
+		Records: func(context.Context, *people.Person, *zip.Writer) error { return io.ErrClosedPipe },
+	})
+	if !errors.Is(err, io.ErrClosedPipe) {
+		t.Errorf("got %v, want the error of the service", err)
+	}
+	if _, err := zip.NewReader(bytes.NewReader(raw.Bytes()), int64(raw.Len())); err == nil {
+		t.Error("what was written is an archive that opens")
 	}
 }
 

@@ -33,11 +33,17 @@ func TestCircleChoosesADateAndNoPageTellsABallotByItsLength(t *testing.T) {
 	hers, his := cast(ada, w.ada.ID, "0"), cast(bob, w.bob.ID, "1")
 	bob.want("a tie", bob.post(path+"?do=close"), 200, path, "not decided by this vote: Mon, Tue.")
 	ada.want("the list", ada.get("/votes?circle="+g.ID), 200, "/votes?circle="+g.ID, "When?")
-	raw := bob.post("/account/data").text
-	archive, err := zip.NewReader(strings.NewReader(raw), int64(len(raw)))
-	w.must(err)
-	if votes, err := fs.ReadFile(archive, "votes.json"); !strings.Contains(string(votes), `"Mon=Never,Tue=Never"`) {
-		t.Errorf("his data has %s of the vote, %v", votes, err)
+	for _, turn := range []string{"off", "on"} {
+		ada.post("/affairs?do=turn", "turn", turn)
+		if off := bob.get("/votes").status == 404; off != (turn == "off") {
+			t.Fatalf("the affairs are not %s", turn)
+		}
+		raw := bob.post("/account/data").text
+		archive, err := zip.NewReader(strings.NewReader(raw), int64(len(raw)))
+		w.must(err)
+		if votes, err := fs.ReadFile(archive, "votes.json"); !strings.Contains(string(votes), `"Mon=Never,Tue=Never"`) {
+			t.Errorf("with the affairs %s, his data has %s of the vote, %v", turn, votes, err)
+		}
 	}
 	find := path + "?do=find"
 	one, other := bob.post(find, "code", hers), bob.post(find, "code", his)
