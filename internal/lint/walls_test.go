@@ -44,7 +44,7 @@ var house = []tier{
 		packages: "access replica kms notify cluster repair surplus certificates",
 		apart:    true,
 	},
-	{name: "parts", packages: "catalog index block layout worker", apart: true},
+	{name: "parts", packages: "catalog index block layout worker reach", apart: true},
 	{name: "consensus and addresses", packages: "raftgroup address"},
 	{name: "keys, values and messages", packages: "kv transport"},
 	{

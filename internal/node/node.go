@@ -97,6 +97,7 @@ type node struct {
 	syncs      syncPace
 	rpc        *rpc
 	meet       *meetings // nil until the cluster is known
+	reach      reachability
 	names      nameBook
 	refusals   refusals
 	troubles   troubles
@@ -197,6 +198,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	n.objectsAPI, n.itemEvents = sync.OnceValue(n.newObjectsAPI), sync.OnceValue(n.k2vEvents)
 	n.health.n, n.membership.n, n.growth.n = n, n, n
 	n.keyWatch.n = n
+	n.reach.n = n
 	n.backups = &backups{n: n, busy: make(chan struct{}, 1)}
 	n.budget = newBudget(int64(n.c.Memory), len(n.c.BlockDirs))
 	n.changes = watch.New()
