@@ -4,14 +4,33 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/knadh/koanf/parsers/toml/v2"
 	"github.com/knadh/koanf/v2"
 )
 
-// Change is a setting that a file is to have, by its path, such as "web.domain", with its value as TOML has it.
+// Change is a setting that a file is to have, by its path, such as "web.domain", with its value as TOML has it. An empty
+// Value removes the setting.
 type Change struct{ Path, Value string }
+
+// ChangeTo is the change that gives a setting a value in the form of [Config.Text].
+func ChangeTo(s Setting, text string) (Change, error) {
+	var c Config
+	if err := c.setText(s, text); err != nil {
+		return Change{}, err
+	}
+	return Change{s.Path, tomlValue(c.field(s).Interface())}, nil
+}
+
+// split returns the section, which is empty at the top of the file, and the key in it.
+func (c Change) split() (section, key string) {
+	if section, key, ok := strings.Cut(c.Path, "."); ok {
+		return section, key
+	}
+	return "", c.Path
+}
 
 // Amend gives the text of a settings file with some settings changed; all else in it stays as somebody wrote it. The
 // error says what to change by hand.
@@ -21,8 +40,13 @@ func Amend(text []byte, changes []Change) ([]byte, error) {
 		lines = nil
 	}
 	for _, c := range changes {
-		section, key, _ := strings.Cut(c.Path, ".")
-		lines = amend(lines, section, key+" = "+c.Value, regexp.MustCompile(`^\s*`+regexp.QuoteMeta(key)+`\s*=`))
+		section, key := c.split()
+		old := regexp.MustCompile(`^\s*` + regexp.QuoteMeta(key) + `\s*=`)
+		if c.Value == "" {
+			lines = remove(lines, section, old)
+		} else {
+			lines = amend(lines, section, key+" = "+c.Value, old)
+		}
 	}
 	out := []byte(strings.Join(lines, "\n") + "\n")
 	ko := koanf.New(".")
@@ -35,7 +59,10 @@ func Amend(text []byte, changes []Change) ([]byte, error) {
 
 // String is how the change stands in a file.
 func (c Change) String() string {
-	section, key, _ := strings.Cut(c.Path, ".")
+	section, key := c.split()
+	if section == "" {
+		return key + " = " + c.Value
+	}
 	return "[" + section + "] " + key + " = " + c.Value
 }
 
@@ -65,6 +92,9 @@ func amend(lines []string, section, line string, old *regexp.Regexp) []string {
 			return lines
 		}
 	}
+	if section == "" {
+		return slices.Insert(lines, 0, line)
+	}
 	if begins < 0 {
 		if len(lines) > 0 {
 			lines = append(lines, "")
@@ -72,4 +102,17 @@ func amend(lines []string, section, line string, old *regexp.Regexp) []string {
 		return append(lines, "["+section+"]", line)
 	}
 	return append(lines[:begins+1], append([]string{line}, lines[begins+1:]...)...)
+}
+
+// remove takes the line of a setting out of its section.
+func remove(lines []string, section string, old *regexp.Regexp) []string {
+	now := ""
+	for i, l := range lines {
+		if m := header.FindStringSubmatch(l); m != nil {
+			now = m[1]
+		} else if now == section && old.MatchString(l) {
+			return slices.Delete(lines, i, i+1)
+		}
+	}
+	return lines
 }

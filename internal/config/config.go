@@ -214,6 +214,9 @@ type Config struct {
 	// leases, and trusts that no machine is paused from outside together with its clock. Do not use it where virtual
 	// machines are paused or restored from snapshots. The nodes of a cluster may differ.
 	Reads string `koanf:"cluster.reads" name:"reads"`
+	// ShareKey sends the keys of EncryptionKeyFile to a node that joins without any, once it has been accepted. The node
+	// stores them in the directory "keys" beside its settings file. Without it such a node is refused.
+	ShareKey bool `koanf:"cluster.share_key" name:"share_key"`
 
 	// Compression says whether content is compressed on disk: "auto" (zstd, where it pays) or "none".
 	Compression string `koanf:"storage.compression" name:"compression"`

@@ -1,7 +1,8 @@
 // Package config reads the settings of a node.
 //
-// Settings come, each later source overriding the ones before, from the defaults, a TOML file, the environment
-// (GRANGE_ and the name in capitals) and the command line. A node with no configuration at all works.
+// Settings come, each later source overriding the ones before, from the defaults, the cluster ([ClusterCopy]), a TOML
+// file, the environment (GRANGE_ and the name in capitals) and the command line. A node with no configuration at all
+// works.
 //
 // In the file settings stand in sections; a [Setting] has its name there, and the one for flags and the environment.
 //

@@ -54,6 +54,7 @@ type Sources struct {
 	Environ []string       // as os.Environ gives it
 	Flags   *pflag.FlagSet // made by AddFlags; nil: none
 	UID     int            // of the process
+	Cluster *ClusterCopy   // nil: the one in the data directory
 }
 
 // FirstStart is what a node makes at its first start, and never later.
@@ -81,6 +82,12 @@ type Loaded struct {
 	LifecycleDay time.Duration
 	// Notices are what an operator should hear and what does not stop the start, one line each.
 	Notices []string
+	// Cluster is what the node had received from its cluster, also where its own settings go before.
+	Cluster ClusterCopy
+
+	sources Sources
+	local   Config            // without Cluster
+	origins map[string]Origin // by path; defaults are absent
 }
 
 // Error is a setting that cannot be used.
@@ -122,7 +129,7 @@ func Load(s Sources) (*Loaded, error) {
 
 func load(s Sources) (*Loaded, error) {
 	getenv := lookup(s.Environ)
-	l := &Loaded{Config: Default(getenv, s.UID)}
+	l := &Loaded{Config: Default(getenv, s.UID), sources: s, origins: map[string]Origin{}}
 	ko := koanf.New(".")
 	var err error
 	if l.File, err = loadFile(ko, s.File, getenv); err != nil {
@@ -134,19 +141,27 @@ func load(s Sources) (*Loaded, error) {
 	if err := checkKeys(ko, l.File); err != nil {
 		return nil, err
 	}
-	notices, err := loadEnv(ko, s.Environ)
+	environment, flags := koanf.New("."), koanf.New(".")
+	notices, err := loadEnv(environment, s.Environ)
 	if err != nil {
 		return nil, err
 	}
 	l.Notices = append(l.Notices, notices...)
 	if s.Flags != nil {
-		if err := loadFlags(ko, s.Flags); err != nil {
+		if err := loadFlags(flags, s.Flags); err != nil {
 			return nil, err
 		}
+	}
+	l.noteOrigin(ko, FromFile)
+	l.noteOrigin(environment, FromEnvironment)
+	l.noteOrigin(flags, FromFlag)
+	if err := errors.Join(ko.Merge(environment), ko.Merge(flags)); err != nil {
+		return nil, err
 	}
 	if err := decode(ko, &l.Config); err != nil {
 		return nil, err
 	}
+	l.local = l.Config
 	l.FirstStart = FirstStart{
 		AccessKey: getenv(EnvPrefix + envAccessKey), SecretKey: getenv(EnvPrefix + envSecretKey),
 		Bucket:      getenv(EnvPrefix + envBucket),
@@ -156,10 +171,17 @@ func load(s Sources) (*Loaded, error) {
 	if l.LifecycleDay, err = lifecycleDay(getenv(EnvPrefix + envLifecycleDay)); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(l.validate(), l.FirstStart.validate()); err != nil {
-		return nil, err
+	complete, err := l.withCopy(s.Cluster)
+	return complete, errors.Join(err, l.FirstStart.validate())
+}
+
+// noteOrigin records where the settings come from that a source has.
+func (l *Loaded) noteOrigin(source *koanf.Koanf, origin Origin) {
+	for _, s := range Settings() {
+		if source.Exists(s.Path) {
+			l.origins[s.Path] = origin
+		}
 	}
-	return l, l.absolute()
 }
 
 // lifecycleDay reads a length from a second to 24 hours; 0 when nothing is said.
@@ -331,6 +353,7 @@ func decodeField(value any, field reflect.Value) error {
 
 // absolute makes the paths independent of the working directory.
 func (c *Config) absolute() error {
+	c.BlockDirs = slices.Clone(c.BlockDirs) // copies of a Config share their lists
 	paths := []*string{&c.DataDir, &c.TLSCertFile, &c.TLSKeyFile, &c.AdminTokenFile, &c.EncryptionKeyFile}
 	for i := range c.BlockDirs {
 		paths = append(paths, &c.BlockDirs[i].Path)

@@ -11,7 +11,23 @@ import (
 )
 
 // WriteTOML writes the configuration as a file that [Load] reads back to the same.
-func (c Config) WriteTOML() []byte {
+func (c Config) WriteTOML() []byte { return c.writeTOML(func(Setting) string { return "" }) }
+
+// WriteTOMLWithOrigins is WriteTOML with a comment above each value that is not a default.
+func (l *Loaded) WriteTOMLWithOrigins() []byte {
+	return l.writeTOML(func(s Setting) string {
+		origin := l.Origin(s.Path)
+		if origin == FromDefault {
+			return ""
+		}
+		if stored, ok := l.Cluster.Values[s.Path]; ok && origin.Local() && stored != l.Text(s) {
+			return fmt.Sprintf("# from the %s; the cluster has %s\n", origin, tomlString(stored))
+		}
+		return fmt.Sprintf("# from the %s\n", origin)
+	})
+}
+
+func (c Config) writeTOML(comment func(Setting) string) []byte {
 	var b bytes.Buffer
 	section := ""
 	for _, s := range Settings() {
@@ -20,6 +36,7 @@ func (c Config) WriteTOML() []byte {
 			fmt.Fprintf(&b, "\n[%s]\n", section)
 		}
 		value := reflect.ValueOf(c).FieldByIndex(s.Field.Index).Interface()
+		b.WriteString(comment(s))
 		fmt.Fprintf(&b, "%s = %s\n", s.Path[strings.Index(s.Path, ".")+1:], tomlValue(value))
 	}
 	return b.Bytes()

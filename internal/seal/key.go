@@ -125,6 +125,15 @@ func ParseRing(text []byte) (*Ring, error) {
 	return NewRing(keys[0], keys[1:]...), nil
 }
 
+// FileText is the content of a key file that [ParseRing] reads as this ring.
+func (r *Ring) FileText() []byte {
+	var text []byte
+	for _, k := range r.keys {
+		text = append(base64.StdEncoding.AppendEncode(text, k[:]), '\n')
+	}
+	return text
+}
+
 // IDs are the names of the keys, in their order.
 func (r *Ring) IDs() []KeyID { return slices.Clone(r.ids) }
 

@@ -86,6 +86,9 @@ A node works without any of these. A setting is given in the TOML file (` + "`--
 	config.SystemFile + "`" + ` if it is there), in the environment, or as a flag of ` + "`grange server`" + `; the later goes before
 the earlier. ` + "`grange config check`" + ` says whether a configuration can be used, ` + "`grange config show`" + ` what it comes to.
 
+A setting that is marked as cluster-wide can also be stored once for all nodes, with ` + "`grange config set`" + `. A node's own
+value goes before the cluster's: see [cluster-wide settings](../operate.md#cluster-wide-settings).
+
 In the file a setting stands under the name of its section: ` + "`s3.listen`" + ` is ` + "`listen`" + ` under ` + "`[s3]`" + `. Those without a section
 come first. Files without sections, from before there were any, go on working, and ` + "`grange config check`" + ` tells what is called
 otherwise now.
@@ -104,8 +107,8 @@ key_file = "/etc/grange/key.pem"
 
 Sizes are numbers of bytes, with a unit if you like: ` + "`512MiB`, `2TB`" + `. Durations have a unit: ` + "`90s`, `24h`" + `.
 
-| Setting | Environment | Flag | Default |
-| --- | --- | --- | --- |
+| Setting | Environment | Flag | Default | Cluster-wide |
+| --- | --- | --- | --- | --- |
 `
 
 const pageTail = `## Variables that are not settings
@@ -124,9 +127,13 @@ func page(docs map[string]string) []byte {
 	b.WriteString(pageHead)
 	defaults := config.Default(func(string) string { return "" }, 0)
 	for _, s := range config.Settings() {
-		fmt.Fprintf(&b, "| `%s` | `%s%s` | `--%s` | %s |\n", s.Path, config.EnvPrefix, strings.ToUpper(s.Name),
+		clusterWide := ""
+		if s.ClusterWide() {
+			clusterWide = "yes"
+		}
+		fmt.Fprintf(&b, "| `%s` | `%s%s` | `--%s` | %s | %s |\n", s.Path, config.EnvPrefix, strings.ToUpper(s.Name),
 			strings.ReplaceAll(s.Name, "_", "-"),
-			defaultText(s.Field.Name, reflect.ValueOf(defaults).FieldByIndex(s.Field.Index)))
+			defaultText(s.Field.Name, reflect.ValueOf(defaults).FieldByIndex(s.Field.Index)), clusterWide)
 	}
 	b.WriteString("\n")
 	for _, s := range config.Settings() {
