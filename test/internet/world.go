@@ -114,6 +114,8 @@ func (w *World) connect(h *Host, address netip.Addr) (port string) {
 func (w *World) Await(what string, check func() error) time.Duration {
 	w.t.Helper()
 	began := time.Now()
+	tick := time.NewTicker(pollInterval)
+	defer tick.Stop()
 	for {
 		err := check()
 		if err == nil {
@@ -122,7 +124,7 @@ func (w *World) Await(what string, check func() error) time.Duration {
 		if time.Since(began) > waitTimeout {
 			w.t.Fatalf("waited in vain until %s: %v", what, err)
 		}
-		time.Sleep(pollInterval)
+		<-tick.C
 	}
 }
 
