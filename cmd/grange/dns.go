@@ -19,7 +19,7 @@ import (
 
 func (a *app) dnsCommand() *cobra.Command {
 	return a.onNode(group("dns", "Look after the names that lead to the nodes", a.dnsCheckCommand(),
-		a.dnsCertificatesCommand()))
+		a.dnsCertificatesCommand(), a.dnsZoneCommand(), a.dnsRecordCommand(), a.dnsSecondaryCommand()))
 }
 
 func (a *app) dnsCertificatesCommand() *cobra.Command {

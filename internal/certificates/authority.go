@@ -28,6 +28,7 @@ import (
 // that a name is ours, so that an order is one validation, and is counted as one.
 type authority struct {
 	http, tls, dns *certmagic.ACMEIssuer // dns is nil without a provider
+	zones          *certmagic.ACMEIssuer // nil without Options.Zones
 	listener       net.Listener
 }
 
@@ -76,6 +77,9 @@ func openAuthority(ctx context.Context, o Options, s *storage) (*authority, erro
 				DNSManager: certmagic.DNSManager{DNSProvider: o.DNS, Resolvers: o.Nameservers},
 			}
 		})
+	}
+	if o.Zones != nil {
+		a.zones = with(func(i *certmagic.ACMEIssuer) { i.DNS01Solver = zoneSolver{o.Zones} })
 	}
 	return a, nil
 }

@@ -42,6 +42,8 @@ type Options struct {
 	DNS       certmagic.DNSProvider
 	// Nameservers are asked whether DNS has the proof, as host:port; nil: those of the system.
 	Nameservers []string
+	// Zones is the DNS that the cluster publishes itself; nil: none.
+	Zones Zones
 
 	// Addresses are those at which clients reach the nodes, as far as they are known.
 	Addresses func(ctx context.Context) []netip.Addr
@@ -245,6 +247,9 @@ func (m *Manager) serves(ctx context.Context, name string) error {
 // wildcard is the name on the certificate that serves a name: itself, or one with a star.
 func (m *Manager) wildcard(name string) string {
 	_, domain, _ := strings.Cut(name, ".")
+	if m.o.Zones != nil && m.o.Zones.ServesWildcard(domain) {
+		return "*." + domain
+	}
 	for _, w := range m.o.Wildcards {
 		if domain == w && m.o.DNS != nil {
 			return "*." + domain

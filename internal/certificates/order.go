@@ -1,6 +1,7 @@
 package certificates
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -79,12 +80,15 @@ func (m *Manager) issue(ctx context.Context, r *record, others []*record, now ti
 	}
 	by := m.authority.http
 	switch {
+	case m.usesZones(r):
+		by = m.authority.zones
 	case strings.HasPrefix(r.Name, "*."):
-		by = m.authority.dns
+		// The cluster's own DNS may have lost its delegation since the order was queued.
+		by = cmp.Or(m.authority.dns, m.authority.zones)
 	case r.Failure != nil && r.Failure.Asked && r.Failure.Times%2 == 1:
 		by = m.authority.tls // the other way
 	}
-	if by != m.authority.dns {
+	if by == m.authority.http || by == m.authority.tls {
 		if f := m.checkReach(ctx, r); f != nil {
 			r.Ordered = r.Ordered[:len(r.Ordered)-1] // the authority never heard of it
 			return f

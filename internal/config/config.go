@@ -185,6 +185,10 @@ type Config struct {
 	// ACMENameserverKeyFile is a file with the key for ACMENameserver, as tsig-keygen prints it.
 	ACMENameserverKeyFile string `koanf:"acme.nameserver_key_file"`
 
+	// DNSListen is the address of the authoritative name server, for UDP and TCP, such as ":53", or "off". It answers for
+	// the zones of "grange dns zone add".
+	DNSListen string `koanf:"dns.listen"`
+
 	// AdminListen is the address of the admin API, health and metrics. It speaks plain HTTP with a bearer token, so by
 	// default it listens on this machine only.
 	AdminListen string `koanf:"admin.listen"`
@@ -285,6 +289,7 @@ func Default(getenv func(string) string, uid int) Config {
 		ConsoleListen: Off,
 		ConsoleName:   "Grange",
 		DAVListen:     Off,
+		DNSListen:     Off,
 		SFTPListen:    Off,
 		K2VListen:     Off,
 		LDAPListen:    Off,

@@ -61,6 +61,7 @@ var fieldDocs = map[string]string{
 	"ACMEWildcards":         "ACMEWildcards are domains of which one certificate serves all names directly below: with \"example.site\" the one for *.example.site. The nameserver proves that they are yours, so ACMENameserver and ACMENameserverKeyFile are needed.",
 	"ACMENameserver":        "ACMENameserver is the host and port of the nameserver that lets the zones of ACMEWildcards be changed by DNS itself (RFC 2136), as BIND, Knot and PowerDNS do.",
 	"ACMENameserverKeyFile": "ACMENameserverKeyFile is a file with the key for ACMENameserver, as tsig-keygen prints it.",
+	"DNSListen":             "DNSListen is the address of the authoritative name server, for UDP and TCP, such as \":53\", or \"off\". It answers for the zones of \"grange dns zone add\".",
 	"AdminListen":           "AdminListen is the address of the admin API, health and metrics. It speaks plain HTTP with a bearer token, so by default it listens on this machine only.",
 	"AdminTokenFile":        "AdminTokenFile is a file with the bearer token of the admin API. The default is admin-token in DataDir, which is made at the first start. GRANGE_ADMIN_TOKEN gives the token itself and goes before the file.",
 	"MetricsOpen":           "MetricsOpen serves /metrics without the token, for a Prometheus that cannot send one.",

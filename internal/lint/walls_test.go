@@ -26,7 +26,8 @@ var house = []tier{
 	{name: "settings", packages: "config"},
 	{
 		name: "frontends", packages: "api/s3 api/sts api/k2v api/admin api/web api/console api/oidc api/ldap api/imap " +
-			"api/smtp api/lmtp api/jmap api/managesieve api/autoconfig api/dav api/sftp", apart: true, callsStore: true,
+			"api/smtp api/lmtp api/jmap api/managesieve api/autoconfig api/dav api/sftp api/nameserver",
+		apart: true, callsStore: true,
 	},
 	{
 		name:       "what frontends share",
@@ -35,7 +36,7 @@ var house = []tier{
 	},
 	{
 		name:       "services",
-		packages:   "site files people mailbox mta calendar association backup alert hostname",
+		packages:   "site files people mailbox mta calendar association backup alert hostname dnszone",
 		callsStore: true,
 	},
 	{name: "the store", packages: "store"},

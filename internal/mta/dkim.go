@@ -16,6 +16,7 @@ import (
 	"github.com/emersion/go-msgauth/dkim"
 
 	"grange/internal/catalog"
+	"grange/internal/format"
 	"grange/internal/message"
 	"grange/internal/mta/dsn"
 	"grange/internal/mta/outbound"
@@ -78,8 +79,11 @@ func (m *MTA) switchKey(ctx context.Context, d *Domain) error {
 		return nil
 	}
 	detail := "DKIM " + next.Selector
-	return m.editDomain(ctx, itself, d.Name, people.MailDomainChanged, detail, func(_ catalog.View, now *Domain) error {
+	return m.editDomain(ctx, itself, d.Name, people.MailDomainChanged, detail, func(v catalog.View, now *Domain) error {
 		if now.NextKey != nil && now.NextKey.Selector == next.Selector {
+			if current, err := v.Format(); err == nil && current >= format.Five {
+				now.OldPublic = now.Key.Public
+			}
 			now.OldSelector, now.Key, now.NextKey = now.Key.Selector, *now.NextKey, nil
 			now.Key.Since = m.o.Now().UTC()
 		}

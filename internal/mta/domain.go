@@ -84,6 +84,8 @@ type Domain struct {
 	NextKey *DKIMKey `json:"next_key,omitempty"`
 	// OldSelector is that of the key before, whose record can go a week after Key.Since.
 	OldSelector string `json:"old_selector,omitempty"`
+	// OldPublic is that key's public half, which the cluster's own DNS publishes during that week.
+	OldPublic string `json:"old_public,omitempty"`
 }
 
 // Exit is the way by which the mail of a domain leaves. With the zero Exit any node sends it directly.

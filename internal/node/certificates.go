@@ -30,6 +30,7 @@ func (n *node) openCertificates() error {
 	}
 	o.Email, o.Directory, o.Profile = n.c.ACMEEmail, n.c.ACMEDirectory, n.c.ACMEProfile
 	o.Addresses, o.Events, o.Logger = n.publicAddresses, n.certificateEvents(), n.log
+	o.Zones = n.dns
 	if n.c.ACMECAFile != "" {
 		more, err := textfile.Read(n.c.ACMECAFile)
 		if err != nil {
@@ -62,6 +63,9 @@ func (n *node) hasName(ctx context.Context, host string) error {
 	}
 	_, domain, _ := strings.Cut(host, ".")
 	if _, ok := n.routes.Handler(host); ok && slices.Contains(n.c.ACMEWildcards, domain) {
+		return nil
+	}
+	if domain != n.c.WebDomain && n.dns.ServesWildcard(domain) { // a wildcard route, or buckets by name
 		return nil
 	}
 	return n.sites.Serves(ctx, host)

@@ -21,7 +21,7 @@ func (n *node) findings(now time.Time) (all []admin.Finding) {
 		n.metaFindings, n.diskFindings, n.roomFindings, n.groupFindings, n.pastFindings, n.workerFindings, n.cert.findings,
 		n.clocks.findings, n.lineFindings, n.placeFindings, n.mailFindings,
 		n.refusals.findings, n.troubles.findings, n.meet.findings, n.keyFindings, n.keyWatch.findings,
-		n.alertFindings, n.panicFindings,
+		n.alertFindings, n.panicFindings, n.dnsZoneFindings,
 	} {
 		all = append(all, source(now)...)
 	}

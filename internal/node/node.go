@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/netip"
 	"os"
@@ -35,6 +36,7 @@ import (
 	"grange/internal/certificates"
 	"grange/internal/cluster"
 	"grange/internal/config"
+	"grange/internal/dnszone"
 	"grange/internal/files"
 	"grange/internal/handover"
 	"grange/internal/history"
@@ -156,6 +158,9 @@ type node struct {
 	mta     *mta.MTA
 	stopMTA func() // nil: it does not run
 
+	dns       *dnszone.Service
+	dnsSocket *net.UDPConn // nil: the name server is off
+
 	accessLog *accesslog.Log
 	backups   *backups
 
@@ -230,7 +235,7 @@ func (n *node) start(ctx context.Context) error {
 		n.takeRole, n.shareBlocks, n.buildStore, n.openMTA, n.openAlerts, n.startRepair,
 		n.readTrustedProxies, n.openDAV, n.openConsole, n.startWorkers,
 		n.startRoutes, n.firstStart, n.startMTA,
-		n.openWeb, n.openLDAP, n.serve,
+		n.openDNS, n.openWeb, n.openLDAP, n.listenDNS, n.serve,
 	} {
 		if err := step(ctx); err != nil {
 			return err

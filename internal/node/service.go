@@ -58,6 +58,7 @@ func (n *node) services() []service {
 		n.lmtpService(),
 		n.ldapService(),
 		n.ldapTLSService(),
+		n.dnsService(),
 	}
 }
 

@@ -26,6 +26,13 @@ const (
 	SiteDomainRemoved Action = "site domain removed"
 )
 
+// What is done about DNS.
+const (
+	DNSZoneAdded   Action = "dns zone added"
+	DNSZoneChanged Action = "dns zone changed"
+	DNSZoneRemoved Action = "dns zone removed"
+)
+
 // What is done about calendars and address books.
 const (
 	CollectionReadable  Action = "collection shared to read"

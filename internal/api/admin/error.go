@@ -14,6 +14,7 @@ import (
 	"grange/internal/alert"
 	"grange/internal/association"
 	"grange/internal/catalog"
+	"grange/internal/dnszone"
 	"grange/internal/format"
 	"grange/internal/mta"
 	"grange/internal/people"
@@ -104,6 +105,7 @@ func fromDomain(err error) *Error {
 		{alert.ErrExists, Exists, ""},
 		{alert.ErrNotFound, NotFound, ""},
 		{mta.ErrNotFound, NotFound, ""},
+		{dnszone.ErrNotFound, NotFound, ""},
 		{association.ErrDenied, Unauthorized, "this takes an office in the association"},
 		{site.ErrNoSite, NotFound, ""},
 		{people.ErrNotFound, NotFound, "there is no such person or group"},

@@ -20,6 +20,7 @@ import (
 	"grange/internal/alert"
 	"grange/internal/association"
 	"grange/internal/catalog"
+	"grange/internal/dnszone"
 	"grange/internal/history"
 	"grange/internal/hostname"
 	"grange/internal/id"
@@ -84,6 +85,7 @@ type Options struct {
 	Mail    *mta.MTA
 	Affairs *association.Service
 	Sites   *site.Sites
+	Zones   *dnszone.Service
 	People  People
 	// LoginClients are the other programs where people log in with their account here.
 	LoginClients LoginClients
