@@ -29,6 +29,9 @@ func inMountNamespace(t *testing.T) bool {
 	if os.Getuid() != 0 {
 		args = append(args, "--user", "--map-root-user")
 	}
+	if out, err := exec.CommandContext(t.Context(), "unshare", append(args, "true")...).CombinedOutput(); err != nil {
+		t.Skipf("needs root or user namespaces, for a mount namespace: %v: %s", err, out)
+	}
 	args = append(args, os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=10m",
 		"-accept.grange="+grangeBinary, fmt.Sprintf("-accept.full=%v", *full), fmt.Sprintf("-accept.seed=%d", *seedFlag))
 	cmd := exec.CommandContext(t.Context(), "unshare", args...)

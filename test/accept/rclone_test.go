@@ -79,7 +79,8 @@ func goTree(t *testing.T, to string) (count int) {
 		}
 		return count
 	}
-	for _, part := range []string{"src/net", "src/go", "src/cmd/compile", "src/os", "src/encoding", "misc", "doc", "api"} {
+	// Only src: the toolchain that the module proxy serves has no api, doc or misc.
+	for _, part := range []string{"src/net", "src/go", "src/cmd/compile", "src/os", "src/encoding", "src/runtime"} {
 		count += copyTree(t, filepath.Join(root, part), filepath.Join(to, part))
 	}
 	if count < 2000 {
