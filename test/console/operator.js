@@ -99,6 +99,37 @@ async function setsUpABucket(page) {
   await look(page, "ops-bucket");
 }
 
+async function managesAZone(page) {
+  await follow(page, "DNS");
+  await type(page, "Domain", "barn.localhost");
+  await send(page, "Add the zone");
+  await sees(page, "Not delegated to the sites");
+  await type(page, "^Name", "shop");
+  await type(page, "^Value", "shops.example.net");
+  await send(page, "Add the record");
+  await sees(page, "is not the value of a record of type A");
+  await page.getByLabel("Type", { exact: true }).selectOption("CNAME");
+  await send(page, "Add the record");
+  await sees(page, "shop.barn.localhost · CNAME");
+  await follow(page, "Import a zone file");
+  const file = "\n@ SOA ns.example.net. root.example.net. 1 2 3 4 5\n@ TXT \"proof=4f9a; <b>\"\nold A 192.0.2.300\n";
+  await type(page, "Zone file", file);
+  await send(page, "Show the changes");
+  await sees(page, "line 4: bad A");
+  await type(page, "Zone file", file.replace("300", "30"));
+  await send(page, "Show the changes");
+  await sees(page, "Line 2: barn.localhost SOA");
+  await look(page, "ops-dns-import");
+  await leave(page, () => page.getByRole("button", { name: "Import", exact: true }).click());
+  await sees(page, '"proof=4f9a; <b>"');
+  await look(page, "ops-dns-zone");
+  await send(page, "Delete barn.localhost TXT");
+  assert.equal(await page.getByText("proof=4f9a").count(), 0, "the record is still there");
+  await type(page, "to confirm", "barn.localhost");
+  await send(page, "Delete the zone");
+  await sees(page, "Deleted.");
+}
+
 async function addsARoute(page) {
   await follow(page, "Routes and certificates");
   await follow(page, "Add a route");
@@ -259,6 +290,7 @@ run(async (fresh) => {
   await looksAround(english);
   await setsUpABucket(english);
   await addsARoute(english);
+  await managesAZone(english);
   await asksForAlerts(english);
   await setsUpMail(english);
   await english.close();

@@ -45,7 +45,7 @@ var operatorRoutes = slices.Concat([]*route{
 	form("/routes/{host}", "", access.AdminManageSettings, saveHostRoute).afterLogin(),
 	form("/routes/{host}", "delete", access.AdminManageSettings, removeHostRoute).afterLogin(),
 },
-	alertRoutes, postRoutes,
+	alertRoutes, postRoutes, dnsRoutes,
 	procedure{stepInvite, stepAccept, stepApply, stepCopy}.routes("/cluster/grow"),
 	procedure{stepApply, stepCopy}.routes("/cluster/plan"),
 	procedure{stepRetire, stepApply, stepCopy, stepForget}.routes("/cluster/machines/{node}/drain"),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"grange/internal/access"
 	"grange/internal/api/admin"
 	"grange/internal/api/s3"
+	"grange/internal/dnszone"
 	"grange/internal/mailbox"
 	"grange/internal/mta"
 	"grange/internal/people"
@@ -21,7 +23,16 @@ import (
 
 // newAdminAPI has buckets and routes, and no machines: those are real ones in test/console.
 func newAdminAPI(parts *storetest.Parts, members *people.People) http.Handler {
+	zones := dnszone.New(dnszone.Options{
+		Catalog: parts.Catalog, People: members, Now: time.Now, AtProvider: func(string) bool { return false },
+		Profile: dnszone.Profile{WebHosts: []string{"example.org"}},
+		Addresses: func() dnszone.Addresses {
+			north := []netip.Addr{netip.MustParseAddr("192.0.2.1")}
+			return dnszone.Addresses{Web: north, Servers: map[string][]netip.Addr{"north": north}}
+		},
+	})
 	return admin.New(admin.Options{
+		Zones:   zones,
 		Catalog: parts.Catalog, Store: parts.Store, People: members, Token: "never sent",
 		Mail: mta.New(mta.Options{
 			Mailboxes: mailbox.New(mailbox.Options{Store: parts.Store, People: members}),
@@ -65,6 +76,7 @@ func operatorTexts(t *testing.T, texts map[string]string) (keys []string) {
 
 var operatorPaths = strings.NewReplacer(
 	"{node}", "0123", "{bucket}", "letters", "{setting}", "policy", "{host}", "chat.localhost", "{channel}", "mail",
+	"{zone}", "example.org",
 )
 
 func TestAMemberGetsNoPageForOperators(t *testing.T) {
@@ -89,7 +101,8 @@ func TestHandingOutPowerTakesAFreshLogin(t *testing.T) {
 	w.pass(freshFor + time.Minute)
 	for _, r := range operatorRoutes {
 		if r.method == http.MethodPost && (slices.Contains([]string{"invite", "accept", "apply", "block"}, r.do) ||
-			strings.HasSuffix(r.path, "{setting}") || strings.HasPrefix(r.path, "/routes")) {
+			strings.HasSuffix(r.path, "{setting}") || strings.HasPrefix(r.path, "/routes") ||
+			strings.HasPrefix(r.path, "/dns")) {
 			if got := b.post(operatorPaths.Replace(r.path) + "?do=" + r.do); !strings.HasPrefix(got.path, "/login?again") {
 				t.Errorf("%s: led to %s, want the login", r.name(), got.path)
 			}

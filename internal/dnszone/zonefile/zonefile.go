@@ -29,7 +29,7 @@ const (
 
 // Entry is a record of a file.
 type Entry struct {
-	Line   int // on which the record ends
+	Line   int // on which the record begins
 	Record dns.RR
 	// Skipped says why the record is not to be imported; empty if it is.
 	Skipped string
@@ -55,35 +55,71 @@ func Parse(origin string, file []byte) ([]Entry, error) {
 		return nil, fmt.Errorf("the zone file is %w", err)
 	}
 	text = append(bytes.Clone(text), '\n')
-	reader := bytes.NewReader(text) // an io.ByteReader, so the parser does not read ahead
-	parser := dns.NewZoneParser(reader, origin, "")
-	parser.SetDefaultTTL(DefaultTTL)
-	line, counted := 1, 0
-	currentLine := func() int {
-		end := max(len(text)-reader.Len()-1, counted)
-		line += bytes.Count(text[counted:end], []byte("\n"))
-		counted = end
-		return line
+	spans, err := recordSpans(text)
+	if err != nil {
+		return nil, err
 	}
-	var entries []Entry
+	p := fileParser{text: text, reader: bytes.NewReader(text), spans: spans, line: 1}
+	return p.parse(origin)
+}
+
+// fileParser follows dns.ZoneParser through the lines of a file.
+type fileParser struct {
+	text   []byte
+	reader *bytes.Reader // an io.ByteReader, so the parser does not read ahead
+	spans  []lineSpan    // of the records that are not read yet
+	// line is that of the byte at the offset counted.
+	line, counted int
+}
+
+// position is the line of the last byte that the parser has read, but not past the record that it should be reading.
+func (p *fileParser) position() (line int, overrun bool) {
+	end := max(len(p.text)-p.reader.Len()-1, p.counted)
+	p.line += bytes.Count(p.text[p.counted:end], []byte("\n"))
+	p.counted = end
+	if len(p.spans) > 0 && p.line > p.spans[0].last {
+		return p.spans[0].last, true
+	}
+	return p.line, false
+}
+
+func (p *fileParser) parse(origin string) (entries []Entry, _ error) {
+	parser := dns.NewZoneParser(p.reader, origin, "")
+	parser.SetDefaultTTL(DefaultTTL)
 	for rr, ok := parser.Next(); ok; rr, ok = parser.Next() {
-		entry := Entry{Line: currentLine(), Record: rr, Skipped: managedReason(origin, rr)}
-		if len(entries) == MaxRecords {
-			return nil, &LineError{entry.Line, fmt.Sprintf("a zone file has at most %d records", MaxRecords)}
+		line, overrun := p.position()
+		if overrun {
+			return nil, p.errorAt(line, incomplete)
 		}
+		if len(p.spans) > 0 && line >= p.spans[0].first {
+			line = p.spans[0].first
+			p.spans = p.spans[1:]
+		}
+		if len(entries) == MaxRecords {
+			return nil, &LineError{line, fmt.Sprintf("a zone file has at most %d records", MaxRecords)}
+		}
+		entry := Entry{Line: line, Record: rr, Skipped: managedReason(origin, rr)}
 		if strings.TrimSpace(parser.Comment()) == computedMark {
 			entry.Skipped = Computed
 		}
 		if err := entry.check(origin); err != nil {
-			return nil, &LineError{entry.Line, err.Error()}
+			return nil, &LineError{line, err.Error()}
 		}
 		entries = append(entries, entry)
 	}
-	if err := parser.Err(); err != nil {
-		return nil, syntaxError(err, currentLine(), text)
+	line, overrun := p.position()
+	switch err := parser.Err(); {
+	case overrun: // also at the end of the file, where the parser drops half a record without an error
+		return nil, p.errorAt(line, incomplete)
+	case err != nil:
+		return nil, p.errorAt(line, parserMessage.ReplaceAllString(err.Error(), "$1"))
+	case len(p.spans) > 0:
+		return nil, p.errorAt(p.spans[0].first, incomplete)
 	}
 	return entries, nil
 }
+
+const incomplete = "the record is incomplete"
 
 func (e *Entry) check(origin string) (err error) {
 	h := e.Record.Header()
@@ -101,14 +137,10 @@ func (e *Entry) check(origin string) (err error) {
 // parserMessage matches the errors of dns.ZoneParser, which has no fields for their parts.
 var parserMessage = regexp.MustCompile(`^dns: (.*) at line: \d+:\d+$`)
 
-func syntaxError(err error, line int, text []byte) error {
-	reason := parserMessage.ReplaceAllString(err.Error(), "$1")
-	lines := bytes.Split(bytes.TrimRight(text, "\n"), []byte("\n"))
-	line = min(line, len(lines))
-	if len(reason) > 160 {
-		reason = reason[:160] + "..."
-	}
-	return &LineError{line, fmt.Sprintf("%s, in %.80q", reason, bytes.TrimSpace(lines[line-1]))}
+// errorAt reports a syntax error with the text of its line.
+func (p *fileParser) errorAt(line int, reason string) error {
+	lines := bytes.Split(p.text, []byte("\n"))
+	return &LineError{line, fmt.Sprintf("%.160s, in %.80q", reason, bytes.TrimSpace(lines[line-1]))}
 }
 
 // Line writes a record as a line of a zone file, marked if Grange computes it.
