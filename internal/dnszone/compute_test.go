@@ -95,7 +95,8 @@ func TestARecordBelowAWildcardLeavesTheSiteOnline(t *testing.T) {
 
 func TestAZoneInsideAnotherIsDelegatedByIt(t *testing.T) {
 	w := newWorld(t)
-	_, err := w.AddZone(t.Context(), operator, "lab.example.org", ZoneOptions{ServerDomain: "lab.example.org", DNSSEC: true})
+	options := ZoneOptions{ServerDomain: "lab.example.org", DNSSEC: true}
+	_, err := w.AddZone(t.Context(), operator, "lab.example.org", options)
 	w.Must(err)
 	w.add("x.lab.example.org A 192.0.2.9")
 	w.want("x.lab.example.org A", "192.0.2.9")

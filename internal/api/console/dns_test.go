@@ -29,7 +29,7 @@ func TestAZoneIsManagedInTheConsole(t *testing.T) {
 	if strings.Contains(b.get(at).text, "ftp.example.org") {
 		t.Error("the preview has imported the file")
 	}
-	b.want("import", b.post(at+"/import", "file", "ftp CNAME files.example.net.", "confirmed", "1"), 200, at, "ftp.example")
+	b.want("import", b.post(at+"/import", "file", "ftp CNAME example.net.", "confirmed", "1"), 200, at, "ftp.example")
 	b.want("DNSSEC", b.post(at+"?do=dnssec", "dnssec", "on"), 200, at, "<td>DS</td>")
 	b.want("delete", b.post(at+"?do=delete", "confirm", "example.org"), 200, "/dns", "Deleted.")
 	b.want("afterwards", b.get(at), 404, at, "")

@@ -93,14 +93,14 @@ func TestQueriesGetTheirResponseCode(t *testing.T) {
 		query *dns.Msg
 		want  int
 	}{
-		"a name of the zone":     {question("H1.example.ORG.", dns.TypeA), dns.RcodeSuccess},
-		"no recursion":           {question("example.net.", dns.TypeA), dns.RcodeRefused},
-		"another class":          {with(func(m *dns.Msg) { m.Question[0].Qclass = dns.ClassCHAOS }), dns.RcodeRefused},
-		"an update":              {new(dns.Msg).SetUpdate(origin), dns.RcodeNotImplemented},
-		"no question":            {with(func(m *dns.Msg) { m.Question = nil }), dns.RcodeFormatError},
-		"two OPT records":        {with(func(m *dns.Msg) { m.SetEdns0(512, false).SetEdns0(512, true) }), dns.RcodeFormatError},
-		"a newer EDNS":           {with(func(m *dns.Msg) { m.SetEdns0(512, false).IsEdns0().SetVersion(1) }), dns.RcodeBadVers},
-		"a transfer without key": {question(origin, dns.TypeAXFR), dns.RcodeRefused},
+		"in the zone":      {question("H1.example.ORG.", dns.TypeA), dns.RcodeSuccess},
+		"no recursion":     {question("example.net.", dns.TypeA), dns.RcodeRefused},
+		"another class":    {with(func(m *dns.Msg) { m.Question[0].Qclass = dns.ClassCHAOS }), dns.RcodeRefused},
+		"an update":        {new(dns.Msg).SetUpdate(origin), dns.RcodeNotImplemented},
+		"no question":      {with(func(m *dns.Msg) { m.Question = nil }), dns.RcodeFormatError},
+		"two OPT records":  {with(func(m *dns.Msg) { m.SetEdns0(512, false).SetEdns0(512, true) }), dns.RcodeFormatError},
+		"a newer EDNS":     {with(func(m *dns.Msg) { m.SetEdns0(512, false).IsEdns0().SetVersion(1) }), dns.RcodeBadVers},
+		"AXFR without key": {question(origin, dns.TypeAXFR), dns.RcodeRefused},
 	} {
 		for transport := range at {
 			got := exchangeWith(t, at, transport, c.query)
