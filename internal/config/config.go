@@ -221,6 +221,10 @@ type Config struct {
 	// ShareKey sends the keys of EncryptionKeyFile to a node that joins without any, once it has been accepted. The node
 	// stores them in the directory "keys" beside its settings file. Without it such a node is refused.
 	ShareKey bool `koanf:"cluster.share_key" name:"share_key"`
+	// StaleReads lets members log in at this node while it cannot reach a majority, and read their mail, files and
+	// calendars from its replicas, marked as possibly out of date. Passwords and rights that were revoked elsewhere
+	// meanwhile still work for that. Writes are refused.
+	StaleReads bool `koanf:"cluster.stale_reads" name:"stale_reads"`
 
 	// Compression says whether content is compressed on disk: "auto" (zstd, where it pays) or "none".
 	Compression string `koanf:"storage.compression" name:"compression"`

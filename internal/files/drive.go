@@ -14,6 +14,7 @@ import (
 	"grange/internal/id"
 	"grange/internal/index/object"
 	"grange/internal/people"
+	"grange/internal/quorum"
 	"grange/internal/store"
 )
 
@@ -26,7 +27,7 @@ var (
 
 // WithoutNames is an error as it may stand in a log. When the store fails, it says for which file.
 func WithoutNames(err error) error {
-	for _, kind := range []error{store.ErrCorrupt, store.ErrUnavailable} {
+	for _, kind := range []error{store.ErrCorrupt, quorum.ErrNoMajority, store.ErrUnavailable} {
 		if errors.Is(err, kind) {
 			return kind
 		}

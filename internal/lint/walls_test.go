@@ -51,7 +51,7 @@ var house = []tier{
 	{
 		name: "ground", packages: "id format checksum seal trace admission accesslog cors website lifecycle ballast " +
 			"handover s3sign lint watch route history password pdf phrase dnscheck message spool imapwire panics " +
-			"contentline ical vcard textfile redact",
+			"contentline ical vcard textfile redact quorum",
 	},
 }
 

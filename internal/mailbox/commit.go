@@ -9,6 +9,7 @@ import (
 
 	"grange/internal/index/item"
 	"grange/internal/panics"
+	"grange/internal/quorum"
 	"grange/internal/store"
 )
 
@@ -57,6 +58,9 @@ type request struct {
 // change carries out f as one atomic step. Changes that wait at the same time share a commit. After an error of the
 // store or the context, the step may have happened or not.
 func change[T any](ctx context.Context, h *handle, f func(*tx) (T, error)) (none T, _ error) {
+	if err := quorum.StartWrite(ctx); err != nil {
+		return none, err
+	}
 	var result T
 	r := &request{handle: h, abandoned: ctx.Err, done: make(chan struct{}), run: func(t *tx) (err error) {
 		result, err = f(t)
@@ -100,7 +104,7 @@ func (a *account) commitAll(ctx context.Context) {
 		if len(waiting) == 0 {
 			return
 		}
-		limited, cancel := context.WithTimeout(ctx, commitTimeout)
+		limited, cancel := context.WithTimeout(quorum.Begin(ctx, quorum.Write), commitTimeout)
 		var b *batch
 		err := panics.Do("mailbox commit", func() (err error) {
 			b, err = waiting[0].commit(limited, waiting)

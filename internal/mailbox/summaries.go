@@ -12,6 +12,7 @@ import (
 
 	"grange/internal/index/item"
 	"grange/internal/message"
+	"grange/internal/quorum"
 	"grange/internal/store"
 	"grange/internal/store/record"
 )
@@ -154,7 +155,7 @@ func (m *Mailbox) Summaries(ctx context.Context, entries []*Entry, visit func(*E
 	}
 	defer reader.Close()
 	r := summaryReader{Reader: reader, plain: make(map[MessageID][]byte), slow: make(map[packNumber]bool)}
-	defer r.reseal()
+	defer r.reseal(ctx)
 	for some := range slices.Chunk(entries, summariesAtATime) {
 		if err := r.read(ctx, some); err != nil {
 			return err
@@ -249,9 +250,9 @@ func (r *summaryReader) summaryOf(ctx context.Context, e *Entry) (message.Summar
 }
 
 // reseal gives each of the slow packs one data key, in the background. What fails is left to the next reader.
-func (r *summaryReader) reseal() {
+func (r *summaryReader) reseal(ctx context.Context) {
 	h, keys := r.h, &r.m.login.keys
-	if len(r.slow) == 0 || !h.resealing.CompareAndSwap(false, true) {
+	if len(r.slow) == 0 || quorum.IsStale(ctx) || !h.resealing.CompareAndSwap(false, true) {
 		return
 	}
 	packs := slices.Sorted(maps.Keys(r.slow))

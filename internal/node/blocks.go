@@ -66,8 +66,8 @@ func (n *node) buildStore(context.Context) error {
 	teller := webhook.New(webhook.Options{Region: n.c.Region, HostID: n.dir.node.Short()})
 	n.later(func() error { teller.Close(); return nil })
 	n.replicas = replica.New(replica.Options{
-		Proposer: n.groups, State: n.meta, Catalog: n.catalog, Self: n.dir.node, Caller: n.rpc, Router: n.members,
-		Holds: n.groups.Has, Changes: n.changes,
+		Proposer: replica.Guard(n.groups, n.quorum), State: n.meta, Catalog: n.catalog, Self: n.dir.node, Caller: n.rpc,
+		Router: n.members, Holds: n.groups.Has, Changes: n.changes, Quorum: n.quorum,
 	})
 	n.rpc.methods.Handle(n.replicas.Handlers())
 	n.run("states kept for other nodes", n.replicas.Run)

@@ -86,7 +86,7 @@ func (n *node) pastFindings(time.Time) (all []admin.Finding) {
 	if count := len(n.rolledBack.list()); count > 0 {
 		all = append(all, admin.Found(admin.Degraded, "rolled-back", count))
 	}
-	if n.groups.ReadsStale() {
+	if n.quorum.AllReads() {
 		all = append(all, admin.Found(admin.Checking, "stale-reads"))
 	}
 	var names []string

@@ -13,6 +13,7 @@ import (
 
 	"grange/internal/admission"
 	"grange/internal/api/longpoll"
+	"grange/internal/quorum"
 )
 
 // frontend is a service with its listener and its server.
@@ -21,6 +22,7 @@ type frontend struct {
 	listener net.Listener
 	gate     *admission.Gate
 	waiters  *longpoll.Waiters // of a service that speaks HTTP
+	quorum   *quorum.Monitor
 	log      *slog.Logger
 	server   server     // nil until it serves
 	done     chan error // of Serve

@@ -52,8 +52,8 @@ func (h *health) run(ctx context.Context) error {
 	}
 }
 
-// errNoMajority is why requests only wait.
-var errNoMajority = errors.New("no majority of the voting nodes can be reached from here, and requests wait " +
+// errNoMajority is why requests are refused.
+var errNoMajority = errors.New("no majority of the voting nodes can be reached from here, and requests are refused " +
 	"until it can")
 
 // errFull is why no writes are taken.

@@ -31,6 +31,7 @@ type httpServer struct {
 
 func newHTTPServer(f *frontend, h http.Handler) *httpServer {
 	s := &httpServer{waiters: f.waiters}
+	h = withQuorumPolicy(f.quorum, h)
 	s.Server = http.Server{
 		Handler:           reportPanics(f.name+" request", s.drained(f.gate.Handler(f.waiters.Handler(h)))),
 		ConnContext:       f.waiters.ConnContext(f.gate.ConnContext),

@@ -120,7 +120,7 @@ func (n *node) startGroups(ctx context.Context) error {
 		Reads:  map[string]raftgroup.ReadMode{"index": raftgroup.ReadIndex, "lease": raftgroup.ReadLease}[n.c.Reads],
 		Logger: n.log, Events: n.groupEvents(), Core: core.Config{Copied: n.dir.copied},
 	})
-	n.catalog = catalog.NewClient(n.groups, n.meta, replica.Fence)
+	n.catalog = catalog.NewClient(replica.Guard(n.groups, n.quorum), n.meta, replica.Fence)
 	if n.ring != nil {
 		n.catalog.SetSecrets(n.ring)
 	}
@@ -135,6 +135,7 @@ func (n *node) startGroups(ctx context.Context) error {
 		return n.groups.Run(ctx)
 	})
 	n.run("how old this node's state is", n.upToDate.run)
+	n.run("majority of the groups", n.watchQuorum)
 	n.run("full disks", n.shortages.run)
 	known, ok := n.dir.cluster()
 	if !ok {

@@ -47,6 +47,7 @@ import (
 	"grange/internal/panics"
 	"grange/internal/password"
 	"grange/internal/people"
+	"grange/internal/quorum"
 	"grange/internal/raftgroup"
 	"grange/internal/repair"
 	"grange/internal/replica"
@@ -113,6 +114,7 @@ type node struct {
 	clocks     *clocks
 	members    *cluster.Directory
 	groups     *raftgroup.Host
+	quorum     *quorum.Monitor
 	catalog    *catalog.Client
 	cluster    catalog.Cluster
 	staged     atomic.Pointer[cluster.Staged] // as it was computed last; nil: it was applied
@@ -207,6 +209,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	n.backups = &backups{n: n, busy: make(chan struct{}, 1)}
 	n.budget = newBudget(int64(n.c.Memory), len(n.c.BlockDirs))
 	n.changes = watch.New()
+	n.quorum = n.newQuorumMonitor()
 	n.limit = limitMemory(int64(n.c.Memory))
 	n.state.Store(&errStarting)
 	defer func() { err = errors.Join(err, n.close()) }()

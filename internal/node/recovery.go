@@ -293,7 +293,7 @@ func (c clusterAPI) Recovery(ctx context.Context) (admin.Recovery, error) {
 
 func (c clusterAPI) planRecovery(ctx context.Context) (cluster.Recovery, admin.Recovery, error) {
 	n := c.n
-	view := admin.Recovery{ReadsStale: n.groups.ReadsStale(), Left: []admin.Survivor{}, Lost: []admin.LostNode{}}
+	view := admin.Recovery{ReadsStale: n.quorum.AllReads(), Left: []admin.Survivor{}, Lost: []admin.LostNode{}}
 	own, err := n.surveyWhenSure(ctx)
 	if err != nil {
 		return cluster.Recovery{}, view, &admin.Error{Code: admin.InUse, Message: err.Error()}
@@ -411,6 +411,6 @@ func (c clusterAPI) Recover(ctx context.Context, lost []string) (admin.Recovery,
 
 // ReadStale implements admin.Cluster.
 func (c clusterAPI) ReadStale(_ context.Context, on bool) error {
-	c.n.groups.ReadStale(on)
+	c.n.quorum.SetAllReads(on)
 	return nil
 }

@@ -35,7 +35,7 @@ func (n *node) startRoutes(context.Context) error {
 		},
 		OthersMax: n.budget.passed,
 		Proxy: proxy.Options{
-			Trusted: n.trusted, SignIn: n.hosts.SignIn,
+			Trusted: n.trusted, SignIn: n.hosts.SignIn, Quorum: n.quorum,
 			RequestsMax: n.budget.passed, Answered: n.routeAnswered(), Logger: n.log,
 		},
 	})

@@ -86,6 +86,7 @@ func (n *node) openServices(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		f.quorum = n.quorum
 		n.frontends = append(n.frontends, f)
 		n.later(f.close)
 	}

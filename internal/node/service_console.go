@@ -61,7 +61,7 @@ func (n *node) openConsole(context.Context) error {
 	}
 	browsers := &signin.Browsers{People: n.people, Secure: n.c.ConsoleDomain != "", Trusted: n.trusted}
 	pages, err := console.New(console.Options{
-		Admin:  &n.adminAPI,
+		Admin: &n.adminAPI, Quorum: n.quorum,
 		People: n.people, Hosts: n.hosts, Association: n.c.ConsoleName, URL: n.consoleURL(), Programs: n.programs(),
 		Browsers: browsers, Logger: n.log, RequestsMax: n.budget.requests, Events: n.consoleEvents(), Tracer: n.tracer,
 		Now: n.clocks.agreed, ContentHost: n.contentHost(), Files: n.files, Web: n.membersWeb(), S3: n.membersS3(),

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"grange/internal/catalog"
+	"grange/internal/quorum"
 	"grange/internal/store"
 	"grange/internal/store/record"
 )
@@ -148,10 +149,14 @@ func (s *People) hostKey(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if key, err = sharedKeyIn(v, forHosts); errors.Is(err, ErrNotFound) {
-		err = ErrRefused // nothing was ever sealed
+	key, err = sharedKeyIn(v, forHosts)
+	switch {
+	case !errors.Is(err, ErrNotFound):
+		return key, err
+	case quorum.IsStale(ctx):
+		return s.outage.key(ctx, forHosts), nil
 	}
-	return key, err
+	return nil, ErrRefused // nothing was ever sealed
 }
 
 func openText(key []byte, text, place string) ([]byte, error) {

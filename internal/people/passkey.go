@@ -16,6 +16,7 @@ import (
 
 	"grange/internal/catalog"
 	"grange/internal/index/item"
+	"grange/internal/quorum"
 	"grange/internal/store"
 	"grange/internal/store/record"
 )
@@ -97,6 +98,9 @@ func (s *People) sharedKey(ctx context.Context, purpose string) ([]byte, error) 
 	if !errors.Is(err, ErrNotFound) {
 		return key, err
 	}
+	if quorum.IsStale(ctx) {
+		return s.outage.key(ctx, purpose), nil
+	}
 	k := &secretRecord{random(32)}
 	_, err = s.o.Catalog.SetSetting(ctx, catalog.SettingChange{
 		Name: challengeSetting, Value: record.Encode(k), Expected: new(uint64(0)),
@@ -117,7 +121,7 @@ func sharedKeyIn(v catalog.View, purpose string) ([]byte, error) {
 }
 
 func (s *People) sealChallenge(ctx context.Context, d *webauthn.SessionData, place string) ([]byte, error) {
-	key, err := s.sharedKey(ctx, forChallenges)
+	key, err := s.challengeKey(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +133,7 @@ func (s *People) sealChallenge(ctx context.Context, d *webauthn.SessionData, pla
 }
 
 func (s *People) openChallenge(ctx context.Context, box []byte, place string) (*webauthn.SessionData, error) {
-	key, err := s.sharedKey(ctx, forChallenges)
+	key, err := s.challengeKey(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -269,6 +273,9 @@ type usedChallenge struct {
 
 // answered takes each answer once: who has seen one on its way cannot send it again. It is ErrRefused then.
 func (s *People) answered(ctx context.Context, p *Person, asked string) error {
+	if quorum.IsStale(ctx) {
+		return s.outage.useChallenge(asked, s.o.Now())
+	}
 	const prefix = "challenge/"
 	items, err := s.itemsOf(ctx, p.ID)
 	if err != nil {

@@ -38,11 +38,13 @@ type People struct {
 	changing  chan struct{} // has one place: changes of one node would only get into each other's way
 	ended     atomic.Pointer[func(personID string)]
 	sources   grantSources
+	outage    *outageLogins
 }
 
 // New needs all options.
 func New(o Options) *People {
 	s := &People{o: o, throttle: newLoginThrottle(o.Now), changing: make(chan struct{}, 1)}
+	s.outage = newOutageLogins(o.Now())
 	s.sources.byService = map[string]GrantSource{
 		"login": s.credentialGrants, "access key": s.accessKeyGrants, "invitation": s.invitationGrants,
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"grange/internal/index/item"
+	"grange/internal/quorum"
 	"grange/internal/store"
 	"grange/internal/store/record"
 )
@@ -98,10 +99,6 @@ func sessionKey(sessionID string) string { return "session/" + sessionID }
 func (s *People) begin(
 	ctx context.Context, p *Person, private []byte, agent string, pending bool, by ...Method,
 ) (*Session, error) {
-	items, err := s.itemsOf(ctx, p.ID)
-	if err != nil {
-		return nil, err
-	}
 	now := s.o.Now().UTC().Truncate(time.Second)
 	sessionID := newID()
 	n := &Session{
@@ -111,6 +108,13 @@ func (s *People) begin(
 	n.Check = wrappingKey(n.secret, "check")
 	if private != nil {
 		n.Box = closeBox(wrappingKey(n.secret, "session"), private, p.ID)
+	}
+	if quorum.IsStale(ctx) {
+		return n, s.outage.addSession(n, quorum.Outage(ctx))
+	}
+	items, err := s.itemsOf(ctx, p.ID)
+	if err != nil {
+		return nil, err
 	}
 	writes := []store.ItemWrite{record.Put(sessionKey(n.ID), n, record.AsRead(0))}
 	all, err := sessions(ctx, items, p)
@@ -190,13 +194,6 @@ func (s *People) using(ctx context.Context, find func(*store.Store) (*Session, e
 
 // find finds a session that holds, whoever asks. It is ErrCodeNeeded, beside the session, for one that is pending.
 func (s *People) find(ctx context.Context, request *store.Store, personID, sessionID string) (*Session, error) {
-	b, err := request.Bucket(ctx, Bucket)
-	if errors.Is(err, store.ErrNoBucket) {
-		return nil, ErrRefused
-	}
-	if err != nil {
-		return nil, err
-	}
 	v, err := request.Catalog(ctx)
 	if err != nil {
 		return nil, err
@@ -208,10 +205,9 @@ func (s *People) find(ctx context.Context, request *store.Store, personID, sessi
 	if err != nil {
 		return nil, err
 	}
-	items := record.Partition{Store: request, Bucket: b, Key: personPartition(personID)}
-	found, revision, err := record.Read[Session](ctx, items, sessionKey(sessionID))
+	found, revision, err := s.readSession(ctx, request, personID, sessionID)
 	switch {
-	case errors.Is(err, record.ErrNotFound):
+	case errors.Is(err, record.ErrNotFound), errors.Is(err, store.ErrNoBucket):
 		return nil, ErrRefused
 	case err != nil:
 		return nil, err
@@ -223,6 +219,23 @@ func (s *People) find(ctx context.Context, request *store.Store, personID, sessi
 		return found, ErrCodeNeeded
 	}
 	return found, nil
+}
+
+// readSession reads a stored session and its revision, or else one that began in the present outage.
+func (s *People) readSession(
+	ctx context.Context, request *store.Store, personID, sessionID string,
+) (found *Session, revision uint64, err error) {
+	b, err := request.Bucket(ctx, Bucket)
+	if err == nil {
+		items := record.Partition{Store: request, Bucket: b, Key: personPartition(personID)}
+		found, revision, err = record.Read[Session](ctx, items, sessionKey(sessionID))
+	}
+	if errors.Is(err, record.ErrNotFound) || errors.Is(err, store.ErrNoBucket) {
+		if one := s.outage.session(ctx, personID, sessionID); one != nil {
+			return one, 0, nil
+		}
+	}
+	return found, revision, err
 }
 
 // ByLogin finds the session of a person that other programs know by the name of its login. It is ErrRefused when there
@@ -244,6 +257,10 @@ func (s *People) ByLogin(ctx context.Context, personID, login string) (*Session,
 // browser. Other programs take both for one login, so that nobody is thrown out there. If the second factor is still
 // missing, the older one holds until Confirm.
 func (s *People) Renew(ctx context.Context, old, one *Session) error {
+	if quorum.IsStale(ctx) { // a stored one cannot be ended now, and the browser forgets it
+		s.outage.endSession(old.Person.ID, old.ID)
+		return nil
+	}
 	if old.Person.ID != one.Person.ID || old.Epoch != one.Epoch || old.Pending {
 		return s.EndSession(ctx, old.Person.ID, old.ID)
 	}
@@ -301,6 +318,9 @@ func (s *People) seen(ctx context.Context, one *Session) {
 
 // EndSession logs a person out in one browser, on all nodes.
 func (s *People) EndSession(ctx context.Context, personID, sessionID string) error {
+	if s.outage.endSession(personID, sessionID) {
+		return nil
+	}
 	items, err := s.itemsOf(ctx, personID)
 	if err != nil {
 		return err

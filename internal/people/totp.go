@@ -13,6 +13,7 @@ import (
 	"github.com/pquerna/otp/hotp"
 	"github.com/pquerna/otp/totp"
 
+	"grange/internal/quorum"
 	"grange/internal/store"
 	"grange/internal/store/record"
 )
@@ -116,8 +117,11 @@ func (s *People) opensWithCode(ctx context.Context, p *Person, code string) (boo
 		return false, nil
 	}
 	step := stepOf(p.TOTP.Secret, code, s.o.Now())
-	if step == 0 {
+	if step == 0 || s.outage.codeWasUsed(p.ID, step) {
 		return false, nil
+	}
+	if quorum.IsStale(ctx) {
+		return s.useCodeInOutage(ctx, p.ID, step)
 	}
 	items, err := s.itemsOf(ctx, p.ID)
 	if err != nil {

@@ -36,9 +36,6 @@ type Host struct {
 	appendSince atomic.Int64
 	made        time.Time
 
-	// stale lets reads of groups without a leader be answered from what is here.
-	stale atomic.Bool
-
 	remotes  *remotes
 	incoming incoming
 	stopped  chan struct{} // closed when the loop has ended
@@ -67,7 +64,7 @@ type replica struct {
 
 	soleReader atomic.Bool
 	leads      atomic.Bool   // as the loop saw it last
-	leaderless atomic.Bool   // for long: see ReadStale
+	silence    atomic.Uint64 // ticks since a leader was heard
 	filled     atomic.Bool   // has a state; a replica that joined has none before its first snapshot
 	left       atomic.Bool   // is no member any more, or was rolled back, and waits to be let go
 	follows    atomic.Bool   // but still takes the leader's state: see core.Group.Follows
@@ -251,7 +248,6 @@ func (h *Host) filled(g id.Group) (*replica, error) {
 // waiter is a call that waits for its answer.
 type waiter struct {
 	replica *replica
-	reads   bool // waits for a barrier
 	done    chan core.Done
 	token   core.Token // owned by the loop
 }
@@ -307,7 +303,7 @@ func (h *Host) slotted(ctx context.Context, g id.Group, ev event) (core.Done, er
 
 // wait gives an event to the loop and waits for its answer.
 func (h *Host) wait(ctx context.Context, r *replica, ev event) (core.Done, error) {
-	w := &waiter{replica: r, reads: ev.kind == barrier, done: make(chan core.Done, 1)}
+	w := &waiter{replica: r, done: make(chan core.Done, 1)}
 	ev.replica, ev.waiter = r, w
 	if !h.inbox.push(ev) {
 		return core.Done{}, ErrStopped
@@ -328,7 +324,7 @@ func (h *Host) Barrier(ctx context.Context, g id.Group) error {
 	if err != nil {
 		return fmt.Errorf("barrier in group %s: %w", g, err)
 	}
-	if r.soleReader.Load() || h.stale.Load() && r.leaderless.Load() {
+	if r.soleReader.Load() {
 		return nil
 	}
 	ctx, span := h.traced(ctx, "group barrier", g)
@@ -340,16 +336,15 @@ func (h *Host) Barrier(ctx context.Context, g id.Group) error {
 	return nil
 }
 
-// leaderlessTicks is for how long no leader must have been heard before old reads are answered.
-const leaderlessTicks = 100
-
-// ReadStale lets Barrier succeed at once in groups that have had no leader for 100 ticks: reads then give what this
-// node has, which may be old. It is for an operator whose cluster has lost its majority, and ends for a group as soon
-// as it has a leader.
-func (h *Host) ReadStale(on bool) { h.stale.Store(on) }
-
-// ReadsStale tells what ReadStale was last told.
-func (h *Host) ReadsStale() bool { return h.stale.Load() }
+// Silence is how long this node's replica of a group has heard no leader, in this run; 0 on the leader, and where
+// there is no replica that works. It is cheap.
+func (h *Host) Silence(g id.Group) time.Duration {
+	r, err := h.group(g)
+	if err != nil {
+		return 0
+	}
+	return time.Duration(r.silence.Load()) * h.opt.Tick
+}
 
 // Transfer asks the leader, which must be on this node, to hand its leadership to another voter. It returns when the
 // request was made; whether it succeeded shows in Status.

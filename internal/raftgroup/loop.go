@@ -216,24 +216,8 @@ func (l *loop) tick() {
 			if doubtful {
 				r.core.DropLeases()
 			}
-			err := r.core.Tick()
-			r.leaderless.Store(r.core.Silence() >= leaderlessTicks)
-			if l.h.stale.Load() && r.leaderless.Load() {
-				l.answerReaders(r)
-			}
-			return err
+			return r.core.Tick()
 		})
-	}
-}
-
-// answerReaders lets those read what is here who wait for a leader: see Host.ReadStale.
-func (l *loop) answerReaders(r *replica) {
-	for t, w := range l.waiters {
-		if w.replica == r && w.reads {
-			delete(l.waiters, t)
-			r.core.Cancel(t)
-			w.answer(core.Done{})
-		}
 	}
 }
 
@@ -473,9 +457,7 @@ func (l *loop) effects(r *replica, out core.Effects) {
 	r.filled.Store(r.core.Filled())
 	r.left.Store(r.core.Left())
 	r.follows.Store(r.core.Follows())
-	if r.core.Silence() < leaderlessTicks {
-		r.leaderless.Store(false) // before anything is confirmed to the leader: no old read is answered after that
-	}
+	r.silence.Store(r.core.Silence())
 	if at := r.core.AppliedIndex(); at > r.applied.Load() { // a snapshot, or the beginning: the workers told all else
 		r.applied.Store(at)
 		l.h.opt.Events.Applied(r.id, at)

@@ -11,7 +11,8 @@
 //   - Blocks that a view named stay on the disks until it is closed: garbage collection waits for it (see [Vigil]).
 //
 // Both wait while a group has no leader, or while a node cannot be reached, and try the others; after Options.Patience
-// they are [ErrUnavailable]. Local gives what this node knows, without waiting for anybody: it may be old, and serves
+// they are [ErrUnavailable]. For clients' requests package quorum cuts that short, or allows a stale read: see [Guard].
+// Local gives what this node knows, without waiting for anybody: it may be old, and serves
 // workers whose commands are decided again where they are applied.
 //
 // All this is done through a [Request], which is passed on by hand and never in a context: Begin gives one whose reads

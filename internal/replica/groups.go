@@ -14,6 +14,7 @@ import (
 	"grange/internal/index"
 	"grange/internal/index/engine"
 	"grange/internal/kv"
+	"grange/internal/quorum"
 	"grange/internal/raftgroup"
 	"grange/internal/transport"
 	"grange/internal/watch"
@@ -22,7 +23,7 @@ import (
 var (
 	// ErrUnavailable reports that a group could not answer in time, or that it is not known whether a command was carried
 	// out; the client may repeat its request.
-	ErrUnavailable = errors.New("replica: unavailable")
+	ErrUnavailable = quorum.ErrUnavailable
 	// ErrNoSpace reports that the disks keep their last room for deletions.
 	ErrNoSpace = errors.New("replica: no space left")
 )
@@ -44,6 +45,9 @@ type Options struct {
 	Router raftgroup.Router
 	// Holds tells whether this node has a replica of the group. Default: always.
 	Holds func(id.Group) bool
+	// Quorum ends the waits of clients' requests when there is no majority; Proposer is guarded by the same, see Guard.
+	// Default: there always is one.
+	Quorum *quorum.Monitor
 	// Patience is how long a request is held while a group has no leader, before it is ErrUnavailable. Default 30 s.
 	Patience time.Duration
 	// ContentAlong is how many bytes of content come along with a version that another node looked up. Default 256 KiB:
@@ -106,6 +110,8 @@ func Unavailable(ctx context.Context, err error) error {
 	switch {
 	case err == nil, errors.Is(err, ErrUnavailable):
 		return err
+	case quorum.Refused(ctx):
+		return quorum.ErrNoMajority
 	case errors.Is(err, raftgroup.ErrFull) && !errors.Is(err, raftgroup.ErrOutcomeUnknown):
 		return fmt.Errorf("%w: %w", ErrNoSpace, err)
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):

@@ -63,7 +63,7 @@ func (m *Moment) Ask(ctx context.Context, q index.Query) (index.Answer, error) {
 	if m.number == 0 {
 		return m.view.Ask(ctx, q)
 	}
-	held, cancel := m.groups.Hold(ctx)
+	held, cancel := m.groups.HoldBlockRead(ctx)
 	defer cancel()
 	for pause := roundPause; ; pause = min(2*pause, roundPauseMax) {
 		a, err := m.groups.askNode(held, m.node, index.Question{Group: m.group, Session: m.number, Query: q})

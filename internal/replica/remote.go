@@ -10,6 +10,7 @@ import (
 	"grange/internal/id"
 	"grange/internal/index"
 	"grange/internal/index/engine"
+	"grange/internal/quorum"
 	"grange/internal/raftgroup"
 )
 
@@ -27,6 +28,9 @@ const (
 
 // methodRead is the call that answers a question about a group.
 const methodRead = "index/read"
+
+// methodReadStale is methodRead without a barrier, for a stale request at a node without a replica of the group.
+const methodReadStale = "index/read-stale"
 
 // remoteView asks other nodes.
 //
@@ -167,11 +171,15 @@ func (c *closedSessions) take(n id.Node) []uint64 {
 
 // askNode asks one other node.
 func (gs *Groups) askNode(ctx context.Context, n id.Node, q index.Question) (index.Answer, error) {
+	return gs.askNodeBy(ctx, methodRead, n, q)
+}
+
+func (gs *Groups) askNodeBy(ctx context.Context, method string, n id.Node, q index.Question) (index.Answer, error) {
 	if n == gs.o.Self {
-		return gs.answer(ctx, n, q)
+		return gs.answer(ctx, method, n, q)
 	}
 	q.Closed = gs.closed.take(n)
-	raw, err := gs.o.Caller.Call(ctx, n, methodRead, index.EncodeQuestion(q))
+	raw, err := gs.o.Caller.Call(ctx, n, method, index.EncodeQuestion(q))
 	if err != nil {
 		return index.Answer{}, fmt.Errorf("ask group %d at node %s: %w", q.Group, n.Short(), err)
 	}
@@ -181,13 +189,31 @@ func (gs *Groups) askNode(ctx context.Context, n id.Node, q index.Question) (ind
 // askReplicas asks the replicas of a group, the best one first and the next when one fails or is slow, over and over
 // until one answers.
 func (gs *Groups) askReplicas(ctx context.Context, q index.Question) (index.Answer, id.Node, error) {
+	bound, cancel := gs.o.Quorum.Bound(ctx, q.Group)
+	defer cancel()
+	if !quorum.Refused(bound) {
+		a, n, err := gs.inquire(bound, methodRead, q)
+		if err == nil || !quorum.Refused(bound) {
+			return a, n, err
+		}
+	}
+	if !gs.o.Quorum.ReadStale(ctx, q.Group) {
+		return index.Answer{}, id.Node{}, quorum.ErrNoMajority
+	}
+	near, cancel := gs.o.Quorum.BoundLocal(ctx)
+	defer cancel()
+	return gs.inquire(near, methodReadStale, q)
+}
+
+// inquire runs one inquiry.
+func (gs *Groups) inquire(ctx context.Context, method string, q index.Question) (index.Answer, id.Node, error) {
 	if gs.o.Router == nil || gs.o.Caller == nil {
 		return index.Answer{}, id.Node{}, fmt.Errorf("%w: group %d: %w", ErrUnavailable, q.Group, raftgroup.ErrUnknownGroup)
 	}
 	ctx, span := traced(ctx, "store ask", q.Group)
 	ctx, cancel := context.WithTimeout(ctx, gs.o.Patience)
 	i := &inquiry{
-		groups: gs, question: q, replies: make(chan reply),
+		groups: gs, method: method, question: q, replies: make(chan reply),
 		asked:    map[id.Node]bool{},
 		replicas: gs.paces.order(q.Group, gs.o.Router.Replicas(q.Group)),
 	}
@@ -207,6 +233,7 @@ func (gs *Groups) askReplicas(ctx context.Context, q index.Question) (index.Answ
 // inquiry is a question on its way to the replicas of a group.
 type inquiry struct {
 	groups   *Groups
+	method   string
 	question index.Question
 	replicas []id.Node // the best one first
 	replies  chan reply
@@ -270,7 +297,7 @@ func (i *inquiry) ask(ctx context.Context, n id.Node) {
 	i.asked[n] = true
 	i.wait.Go(func() {
 		began := time.Now()
-		a, err := i.groups.askNode(ctx, n, i.question)
+		a, err := i.groups.askNodeBy(ctx, i.method, n, i.question)
 		i.groups.notePace(n, i.question, time.Since(began), err)
 		select {
 		case i.replies <- reply{n, a, err}:

@@ -23,15 +23,16 @@ const (
 // errNoSession reports a state that is not kept any more: the caller asks for the content as it is now.
 var errNoSession = errors.New("replica: session is over")
 
-// Handlers serves the questions of other nodes: "index/read" (docs/formats/index.md), "readers/advance" and
-// "readers/ended" of garbage collection, "watch/since" and "watch/answer".
+// Handlers serves the questions of other nodes: "index/read" and "index/read-stale" (docs/formats/index.md),
+// "readers/advance" and "readers/ended" of garbage collection, "watch/since" and "watch/answer".
 func (gs *Groups) Handlers() map[string]transport.Handler {
 	return map[string]transport.Handler{
-		methodRead:    gs.serveRead,
-		methodAdvance: gs.serveAdvance,
-		methodEnded:   gs.serveEnded,
-		methodWatch:   gs.serveWatch,
-		methodAhead:   gs.serveAhead,
+		methodRead:      gs.readHandler(methodRead),
+		methodReadStale: gs.readHandler(methodReadStale),
+		methodAdvance:   gs.serveAdvance,
+		methodEnded:     gs.serveEnded,
+		methodWatch:     gs.serveWatch,
+		methodAhead:     gs.serveAhead,
 	}
 }
 
@@ -62,7 +63,13 @@ func (gs *Groups) Run(ctx context.Context) error {
 	}
 }
 
-func (gs *Groups) serveRead(ctx context.Context, from id.Node, request []byte) ([]byte, error) {
+func (gs *Groups) readHandler(method string) transport.Handler {
+	return func(ctx context.Context, from id.Node, request []byte) ([]byte, error) {
+		return gs.serveRead(ctx, method, from, request)
+	}
+}
+
+func (gs *Groups) serveRead(ctx context.Context, method string, from id.Node, request []byte) ([]byte, error) {
 	q, err := index.DecodeQuestion(request)
 	if err != nil {
 		return nil, err
@@ -70,7 +77,7 @@ func (gs *Groups) serveRead(ctx context.Context, from id.Node, request []byte) (
 	for _, session := range q.Closed {
 		gs.sessions.end(from, session)
 	}
-	a, err := gs.answer(ctx, from, q)
+	a, err := gs.answer(ctx, method, from, q)
 	if err != nil {
 		return nil, err
 	}
@@ -78,14 +85,14 @@ func (gs *Groups) serveRead(ctx context.Context, from id.Node, request []byte) (
 }
 
 // answer answers a question from this node's replica.
-func (gs *Groups) answer(ctx context.Context, from id.Node, q index.Question) (index.Answer, error) {
+func (gs *Groups) answer(ctx context.Context, method string, from id.Node, q index.Question) (index.Answer, error) {
 	if q.Session != 0 {
 		return gs.sessions.ask(from, q)
 	}
 	if !gs.o.Holds(q.Group) || q.Group < id.FirstIndexGroup {
 		return index.Answer{}, raftgroup.ErrUnknownGroup
 	}
-	if _, old := q.Query.(index.EpochQuery); !old && !gs.o.Changes.Told(q.Told) {
+	if _, old := q.Query.(index.EpochQuery); !old && method != methodReadStale && !gs.o.Changes.Told(q.Told) {
 		if err := gs.o.Proposer.Barrier(ctx, q.Group); err != nil {
 			return index.Answer{}, err
 		}

@@ -88,6 +88,9 @@ func (r *Request) read(ctx context.Context, g id.Group, c claim) (View, error) {
 	if !r.o.Holds(g) {
 		return r.remote(g, c), nil
 	}
+	if r.o.Quorum.ReadStale(ctx, g) {
+		return r.trusted(g, c)
+	}
 	elsewhere := r.others(g)
 	if elsewhere && r.lonely.avoid(g) {
 		return r.remote(g, c), nil

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"grange/internal/id"
+	"grange/internal/quorum"
 	"grange/internal/raftgroup"
 	"grange/internal/replica/replicapb"
 	"grange/internal/watch"
@@ -36,9 +37,11 @@ var errWatchVersion = errors.New("replica: watch message of another version")
 // returned, and again whenever the watch was woken, misses nothing.
 func (gs *Groups) Watch(ctx context.Context, g id.Group, topic uint64) (*watch.Watch, error) {
 	w := gs.o.Changes.Open(g, topic)
-	if gs.o.Holds(g) {
+	if gs.o.Holds(g) || gs.o.Quorum.ReadStale(ctx, g) {
 		return w, nil
 	}
+	ctx, release := gs.o.Quorum.Bound(ctx, g)
+	defer release()
 	ctx, cancel := gs.Hold(ctx)
 	defer cancel()
 	for {
@@ -56,8 +59,12 @@ func (gs *Groups) Watch(ctx context.Context, g id.Group, topic uint64) (*watch.W
 }
 
 // ReadWoken opens the state of a group for who was woken by a watch of it. It has what the watch told of, without a
-// barrier. Where there is no replica here, it may be older than what was read before: another node answers.
+// barrier. Where there is no replica here, it may be older than what was read before: another node answers. Without a
+// majority it is quorum.ErrNoMajority: no news would come any more.
 func (r *Request) ReadWoken(g id.Group) (View, error) {
+	if r.o.Quorum.Lost(g) {
+		return nil, quorum.ErrNoMajority
+	}
 	claim := r.enter()
 	if !r.o.Holds(g) {
 		v := r.remote(g, claim)

@@ -81,7 +81,7 @@ func (s *Store) restoreBlock(ctx context.Context, addr block.Address, epoch bloc
 
 // readPart fills a buffer with the content of a block from an offset on.
 func (s *Store) readPart(ctx context.Context, addr block.Address, into []byte, off int64) error {
-	held, cancel := s.replicas.Hold(ctx)
+	held, cancel := s.replicas.HoldBlockRead(ctx)
 	defer cancel()
 	n, err := s.blocks.ReadAt(held, addr, into, off)
 	switch {
@@ -98,7 +98,7 @@ func (s *Store) readPart(ctx context.Context, addr block.Address, into []byte, o
 
 // readBlock reads a whole block.
 func (s *Store) readBlock(ctx context.Context, addr block.Address) ([]byte, error) {
-	held, cancel := s.replicas.Hold(ctx)
+	held, cancel := s.replicas.HoldBlockRead(ctx)
 	defer cancel()
 	info, err := s.blocks.Stat(held, addr)
 	if err == nil {

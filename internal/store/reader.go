@@ -237,7 +237,7 @@ func (r *reader) fetch(ctx context.Context, p *piece) {
 	s := r.object.content.store
 	addr := block.Address{Bucket: r.object.Bucket, Hash: p.hash}
 	began := time.Now()
-	held, cancel := s.replicas.Hold(ctx)
+	held, cancel := s.replicas.HoldBlockRead(ctx)
 	defer cancel()
 	got, err := s.blocks.ReadAt(held, addr, p.buf, p.off)
 	p.took = time.Since(began)

@@ -120,7 +120,9 @@ const slowestLink = 64 << 10
 // it takes.
 func (s *Store) putBlock(ctx context.Context, addr block.Address, epoch block.Epoch, data []byte) error {
 	taking := time.Duration(len(data)) * time.Second * blocksInFlight / slowestLink
-	held, cancel := context.WithTimeout(ctx, s.replicas.Patience()+taking)
+	bound, release := s.replicas.WhileMajority(ctx)
+	defer release()
+	held, cancel := context.WithTimeout(bound, s.replicas.Patience()+taking)
 	defer cancel()
 	err := s.blocks.Put(held, addr, epoch, data)
 	switch {

@@ -18,6 +18,7 @@ import (
 	"grange/internal/format"
 	"grange/internal/mta"
 	"grange/internal/people"
+	"grange/internal/quorum"
 	"grange/internal/redact"
 	"grange/internal/site"
 	"grange/internal/store"
@@ -116,6 +117,8 @@ func fromDomain(err error) *Error {
 		{store.ErrBucketOwned, Exists, "the account has a bucket of that name already"},
 		{store.ErrNotEmpty, InUse, "the bucket is not empty: delete its objects first"},
 		{store.ErrNoSpace, Unavailable, "the disk is full but for its reserve: delete something, or add room"},
+		{quorum.ErrNoMajority, Unavailable, "this node reaches no majority: \"grange status\" tells why; a change that " +
+			"was under way may still take effect"},
 		{store.ErrUnavailable, Unavailable, "the node cannot answer now: try again"},
 		{context.DeadlineExceeded, Unavailable, "the cluster did not decide in time: \"grange status\" tells why; try again"},
 		{context.Canceled, Unavailable, "the request was given up"},

@@ -16,6 +16,7 @@ import (
 	"grange/internal/api/admin"
 	"grange/internal/api/content"
 	"grange/internal/people"
+	"grange/internal/quorum"
 	"grange/internal/store"
 )
 
@@ -174,6 +175,10 @@ func (s sentence) Error() string { return "console: refused: " + string(s) }
 // explain says what an error means to who asks: the one place where errors become words. known is false for those that
 // are our own business.
 func (c *call) explain(err error) (status int, text string, known bool) {
+	if errors.Is(err, quorum.ErrNoMajority) {
+		c.w.Header().Set("Retry-After", "5")
+		return http.StatusServiceUnavailable, c.explainOutage(), true
+	}
 	if e, ok := errors.AsType[*admin.Error](err); ok {
 		return c.explainAdmin(e)
 	}
@@ -215,7 +220,10 @@ func (c *call) explain(err error) (status int, text string, known bool) {
 		return http.StatusNotFound, say("error.none"), true
 	case errors.Is(err, errForm):
 		return http.StatusBadRequest, say("error.form"), true
-	case errors.Is(err, admission.ErrBusy) || errors.Is(err, store.ErrUnavailable):
+	case errors.Is(err, store.ErrUnavailable):
+		c.w.Header().Set("Retry-After", "5")
+		return http.StatusServiceUnavailable, say("error.unavailable"), true
+	case errors.Is(err, admission.ErrBusy):
 		c.w.Header().Set("Retry-After", "5")
 		return http.StatusServiceUnavailable, say("error.busy"), true
 	default:

@@ -7,6 +7,7 @@ import (
 
 	"grange/internal/access"
 	"grange/internal/people"
+	"grange/internal/quorum"
 )
 
 // showStart leads to what somebody most likely wants.
@@ -23,7 +24,7 @@ func setLanguage(c *call) error {
 	if chosen == nil {
 		return errForm
 	}
-	if p := c.person(); p != nil && c.may(access.PeopleChangePerson, p.ID) {
+	if p := c.person(); p != nil && !quorum.IsStale(c.ctx) && c.may(access.PeopleChangePerson, p.ID) {
 		_, err := c.server.o.People.Update(c.ctx, c.actor(), p.ID, people.PersonUpdate{Language: &chosen.Code})
 		if err != nil {
 			return err
@@ -155,14 +156,18 @@ func logInByPasskey(c *call) error {
 func showLogout(c *call) error { return c.show("logout", nil) }
 
 func logOut(c *call) error {
+	done := "logged-out"
 	for _, one := range []*people.Session{c.session, c.pending} {
 		if one == nil {
 			continue
 		}
-		if err := c.server.o.People.EndSession(c.ctx, one.Person.ID, one.ID); err != nil {
+		err := c.server.o.People.EndSession(c.ctx, one.Person.ID, one.ID)
+		if errors.Is(err, quorum.ErrNoMajority) {
+			done = "logged-out-here"
+		} else if err != nil {
 			return err
 		}
 	}
 	c.server.o.Browsers.Forget(c.w)
-	return c.done("logged-out", "/login")
+	return c.done(done, "/login")
 }

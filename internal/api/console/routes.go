@@ -171,6 +171,7 @@ func (s *Server) mux() *http.ServeMux {
 		m.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) { s.serve(w, r, among) })
 	}
 	m.Handle("GET "+assetsPath, s.assets)
+	m.HandleFunc("GET "+pingPath, s.ping)
 	return m
 }
 

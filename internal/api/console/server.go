@@ -24,6 +24,7 @@ import (
 	"grange/internal/files"
 	"grange/internal/panics"
 	"grange/internal/people"
+	"grange/internal/quorum"
 	"grange/internal/trace"
 )
 
@@ -57,6 +58,8 @@ type Options struct {
 	// Programs say, for each purpose of app passwords, what people enter in their programs. Passwords can be made for
 	// these purposes only.
 	Programs map[people.Purpose][]Setting
+	// Quorum tells whether the node is cut off. Default: it never is.
+	Quorum *quorum.Monitor
 	// Logger gets internal errors and panics. Default: none.
 	Logger *slog.Logger
 	// Now is the clock. Default: time.Now.
@@ -110,14 +113,15 @@ const transferMemory = 2 * files.ArchiveMemory
 
 // Server answers browsers of members. Make it with New.
 type Server struct {
-	o         Options
-	budget    *admission.Budget
-	origin    people.Origin
-	foreign   *http.CrossOriginProtection
-	languages languages
-	assets    *assets
-	routes    *http.ServeMux
-	contents  *url.URL // their origin
+	o           Options
+	budget      *admission.Budget
+	origin      people.Origin
+	foreign     *http.CrossOriginProtection
+	languages   languages
+	assets      *assets
+	routes      *http.ServeMux
+	memberReads map[*route]bool // see memberReadRoutes
+	contents    *url.URL        // their origin
 	// Uploads and downloads take long. They have budgets of their own, so that pages stay quick.
 	uploads, downloads *admission.Budget
 	skipping           sync.Mutex           // see sendArchive
@@ -159,6 +163,7 @@ func New(o Options) (*Server, error) {
 	}
 	s.languages = readLanguages(s.assets, o.Association)
 	s.routes = s.mux()
+	s.memberReads = memberReadRoutes()
 	return s, nil
 }
 
@@ -200,8 +205,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, among []*route) {
 	began := time.Now()
 	ctx, span := s.o.Tracer.Begin(r.Context(), "console")
+	to := choose(among, r)
+	ctx = quorum.WithAccess(ctx, s.accessOf(r, to))
 	c := &call{
-		server: s, ctx: ctx, r: r, w: &exchange.Answer{ResponseWriter: w}, id: exchange.NewID(), route: choose(among, r),
+		server: s, ctx: ctx, r: r, w: &exchange.Answer{ResponseWriter: w}, id: exchange.NewID(), route: to,
 		who: access.Anonymous,
 	}
 	switch {
@@ -249,7 +256,7 @@ func (c *call) serve() error {
 	if err := c.share.Enter(); err != nil {
 		return err
 	}
-	if err := c.signIn(); err != nil {
+	if err := c.signIn(); err != nil && !c.worksWithoutSession(err) {
 		return err
 	}
 	if answered, err := c.permit(); answered || err != nil {

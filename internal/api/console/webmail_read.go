@@ -20,6 +20,7 @@ import (
 	"grange/internal/mailbox"
 	"grange/internal/message"
 	"grange/internal/people"
+	"grange/internal/quorum"
 )
 
 const (
@@ -161,7 +162,8 @@ func showLetter(c *call, d *desk) error {
 	if l.In.Role == mailbox.Drafts && d.Owner.Group == "" && !o.Locked {
 		return c.leadTo(d.URL("/write", "m", l.Ref(), "as", asDraft))
 	}
-	if !l.Is("Seen") && l.In.Rights.Has("s") && c.r.Header.Get("Sec-Fetch-Site") != "cross-site" {
+	canMark := l.In.Rights.Has("s") && !quorum.IsStale(c.ctx)
+	if !l.Is("Seen") && canMark && c.r.Header.Get("Sec-Fetch-Site") != "cross-site" {
 		if _, err = d.SetFlags(c.ctx, l.In.ID, []uint32{l.UID}, flagActs["read"]); err == nil {
 			d.Now, err = d.View(c.ctx)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"grange/internal/admission"
 	"grange/internal/people"
+	"grange/internal/quorum"
 	"grange/internal/store"
 )
 
@@ -51,6 +52,9 @@ func (q *Request) ErrorOf(ctx context.Context, err error) *Error {
 	case errors.Is(err, people.ErrRefused), errors.Is(err, people.ErrKeyClosed):
 		h.Set("WWW-Authenticate", `Basic realm="Grange", charset="UTF-8"`)
 		return Refuse(http.StatusUnauthorized, "Please give your name, and your password or an app password for files.")
+	case errors.Is(err, quorum.ErrNoMajority):
+		h.Set("Retry-After", "5")
+		return Refuse(http.StatusServiceUnavailable, quorum.Explain(ctx))
 	case q.incoming.Failed:
 		return Refuse(http.StatusBadRequest, "The request broke off.")
 	case errors.Is(err, store.ErrPrecondition):

@@ -22,6 +22,7 @@ import (
 	"grange/internal/api/identity"
 	"grange/internal/panics"
 	"grange/internal/people"
+	"grange/internal/quorum"
 )
 
 const (
@@ -114,6 +115,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if len(m.Prefix) > len(mount.Prefix) && strings.HasPrefix(r.URL.Path+"/", m.Prefix) {
 			mount = m
 		}
+	}
+	if !mount.Public {
+		ctx = quorum.WithAccess(ctx, exchange.AccessOf(r, quorum.MemberRead))
 	}
 	err := panics.Do("dav request", func() error { return q.serve(ctx, &mount) })
 	broken := err != nil && q.W.Status != 0

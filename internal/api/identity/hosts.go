@@ -13,6 +13,7 @@ import (
 
 	"grange/internal/catalog"
 	"grange/internal/people"
+	"grange/internal/quorum"
 	"grange/internal/route"
 	"grange/internal/route/proxy"
 )
@@ -250,5 +251,8 @@ func (h *Hosts) fail(w http.ResponseWriter, r *http.Request, err error) int {
 	h.Logger.LogAttrs(r.Context(), slog.LevelDebug, "nobody can be logged in at the host of a program",
 		slog.String("host", r.Host), slog.Any("error", err))
 	w.Header().Set("Retry-After", "5")
+	if errors.Is(err, quorum.ErrNoMajority) {
+		return say(w, http.StatusServiceUnavailable, quorum.Explanation+"\n"+quorum.ExplanationFrench)
+	}
 	return say(w, http.StatusServiceUnavailable, "Nobody can log in at this moment. Please try again soon.")
 }

@@ -111,6 +111,8 @@ func (c *conn) move(ctx context.Context, p *imapwire.Parser) error {
 	case err != nil:
 	case s.readOnly:
 		err = errReadOnly
+	case s.stale:
+		err = errNoMajority
 	case !s.may("te"):
 		err = mailbox.ErrDenied
 	case to.box.Owner == s.box.Owner:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"grange/internal/imapwire"
+	"grange/internal/quorum"
 )
 
 // traits say when a command is allowed, and what happens around it.
@@ -93,6 +94,8 @@ func (c *conn) execute(ctx context.Context, p *imapwire.Parser) (err error) {
 		return bad("The command is unknown.")
 	}
 	c.name, c.keepNumbers = name, is(numbered) && !c.byUID
+	ctx = quorum.WithAccess(ctx, accessOf(name))
+	c.tellOutage(ctx)
 	switch {
 	case c.login == nil && !is(beforeLogin):
 		return bad("Please log in first.")
@@ -104,6 +107,9 @@ func (c *conn) execute(ctx context.Context, p *imapwire.Parser) (err error) {
 		err = c.work(ctx, func() error { return command.run(c, ctx, p) })
 	default:
 		err = command.run(c, ctx, p)
+	}
+	if err == nil && quorum.IsStale(ctx) { // the outage began while the command ran
+		c.tellOutage(ctx)
 	}
 	if c.selected == nil {
 		return err

@@ -18,6 +18,7 @@ import (
 	"grange/internal/imapwire"
 	"grange/internal/mailbox"
 	"grange/internal/panics"
+	"grange/internal/quorum"
 )
 
 const (
@@ -48,6 +49,7 @@ type conn struct {
 
 	secure, compressed       bool
 	rev2, condstore, qresync bool
+	stale                    bool // the client was told that answers are stale: see tellOutage
 	commands, reads          int
 
 	login     *mailbox.Login // nil: a stranger
@@ -200,7 +202,7 @@ func (c *conn) next(ctx context.Context) (err error) {
 			carryOut = c.read()
 			c.permit = nil
 		}
-		err = carryOut(ctx)
+		err = carryOut(quorum.Begin(ctx, quorum.Write))
 	}, func() { err = errors.Join(err, c.w.Flush()) })
 	if c.afterAnswer != nil {
 		c.afterAnswer()
@@ -237,7 +239,7 @@ func (c *conn) read() func(context.Context) error {
 			if err != nil {
 				return fromDomain(err)
 			}
-			return c.answer(ctx, more(ctx, line))
+			return c.answer(ctx, more(quorum.WithAccess(ctx, accessOf(c.name)), line))
 		}
 	}
 	p, err := c.in.Read()
@@ -259,7 +261,9 @@ func (c *conn) answer(ctx context.Context, err error) error {
 		return nil
 	}
 	e := &statusError{"OK", c.code, "Done."}
-	if err != nil {
+	if refusedCleanly(ctx, err) {
+		e = errNoMajority
+	} else if err != nil {
 		e = fromDomain(err)
 	}
 	if errors.Is(e, errTrouble) && c.w.Err() == nil && ctx.Err() == nil {

@@ -8,6 +8,7 @@ import (
 
 	"grange/internal/imapwire"
 	"grange/internal/mailbox"
+	"grange/internal/quorum"
 )
 
 // idle is IDLE (RFC 2177). The waiting is that between commands, so it takes no place of any.
@@ -62,6 +63,7 @@ func (c *conn) watch(ctx context.Context) (stop func() error) {
 	if c.notifier == nil && !c.pushesSelected() {
 		return func() error { return nil }
 	}
+	ctx = quorum.Begin(ctx, c.watchAccess())
 	waiting, cancel := context.WithCancel(ctx)
 	failed := make(chan error, 1)
 	go func() {

@@ -11,6 +11,7 @@ import (
 	"grange/internal/admission"
 	"grange/internal/imapwire"
 	"grange/internal/people"
+	"grange/internal/quorum"
 )
 
 // extensions are told before the login too: some clients never ask again.
@@ -148,6 +149,8 @@ func (c *conn) admit(ctx context.Context, name, password string) error {
 		return no("EXPIRED", "This password cannot open your mail. Please make a new app password.")
 	case slowed:
 		return no("UNAVAILABLE", "There were too many tries. Please wait a little.")
+	case errors.Is(err, quorum.ErrNoMajority):
+		return errNoMajority
 	case err != nil:
 		return no("UNAVAILABLE", "Nobody can log in now. Please try again later.")
 	}
@@ -155,6 +158,7 @@ func (c *conn) admit(ctx context.Context, name, password string) error {
 	c.login, c.allowance = login, c.server.count(login.Person.ID, +1)
 	c.in.TextBytes, c.in.Spool, c.in.SpoolBytes = commandBytes, o.Spool, o.MessageBytes
 	c.code = "CAPABILITY " + c.capabilities()
+	c.tellOutage(ctx)
 	return nil
 }
 

@@ -61,6 +61,8 @@ func (c *conn) open(ctx context.Context, p *imapwire.Parser, s *selection) error
 	if err != nil {
 		return err
 	}
+	c.tellOutage(ctx)
+	s.stale = c.stale
 	f := at.folder
 	s.box, s.view, s.folder, s.toldModSeq = at.box.Select(f), at.view, f, f.ModSeq
 	s.readOnly = s.readOnly || !strings.ContainsAny(string(f.Rights), "ieswt") // RFC 4314, 5.2
@@ -90,9 +92,7 @@ func (c *conn) open(ctx context.Context, p *imapwire.Parser, s *selection) error
 			}
 		}
 	}
-	if c.code = "READ-WRITE"; s.readOnly {
-		c.code = "READ-ONLY"
-	}
+	c.code = s.accessCode()
 	return nil
 }
 

@@ -19,6 +19,7 @@ type selection struct {
 	view     *mailbox.View
 	folder   *mailbox.Folder
 	readOnly bool
+	stale    bool // nothing can be changed until the majority is back
 	// expunged are gone, and the client was not told yet; ascending. They can still be read (RFC 2180, 4.1.1).
 	expunged []*mailbox.Entry
 	// toldModSeq is up to where the client knows all changes, expunges too.

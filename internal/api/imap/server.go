@@ -19,6 +19,7 @@ import (
 	"grange/internal/api/tcpserver"
 	"grange/internal/mailbox"
 	"grange/internal/people"
+	"grange/internal/quorum"
 	"grange/internal/spool"
 )
 
@@ -33,6 +34,8 @@ type Options struct {
 	TLS *tls.Config
 	// Memory bounds what long commands take together, in bytes. Default 16 MiB.
 	Memory int64
+	// Quorum tells whether the node is cut off. Default: it never is.
+	Quorum *quorum.Monitor
 	// Logger gets internal errors and panics. Default: none.
 	Logger *slog.Logger
 	// CommandEnded is told the name of a command, OK, NO, BAD or BYE, and how long it took. It may be nil.

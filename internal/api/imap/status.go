@@ -7,6 +7,7 @@ import (
 	"grange/internal/imapwire"
 	"grange/internal/mailbox"
 	"grange/internal/people"
+	"grange/internal/quorum"
 	"grange/internal/spool"
 )
 
@@ -63,6 +64,8 @@ func fromDomain(err error) *statusError {
 		return no("LIMIT", "There are too many folders, messages or keywords.")
 	case errors.Is(err, imapwire.ErrTooBig), errors.Is(err, imapwire.ErrTooLong):
 		return no("TOOBIG", "This is too large.")
+	case errors.Is(err, quorum.ErrNoMajority):
+		return errCutOff
 	case errors.Is(err, admission.ErrBusy), errors.Is(err, spool.ErrFull):
 		return no("UNAVAILABLE", "The server is busy. Please try again later.")
 	}

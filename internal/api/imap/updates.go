@@ -86,7 +86,7 @@ func (c *conn) tellVanished(tag string, uids imapwire.Set) {
 func (c *conn) claimRecent(ctx context.Context, from uint32) {
 	s := c.selected
 	first, end := s.folder.Recent, s.folder.UIDNext
-	if first < end && !s.readOnly {
+	if first < end && !s.readOnly && !s.stale {
 		var err error
 		if first, err = s.box.ClaimRecent(ctx, s.folder.ID, end); err != nil {
 			return // mail can be read while nothing can be written
@@ -105,7 +105,9 @@ func (c *conn) claimRecent(ctx context.Context, from uint32) {
 const systemFlags = mailbox.Answered | mailbox.Flagged | mailbox.Deleted | mailbox.Seen | mailbox.Draft
 
 // may says whether the session can use rights to change its folder.
-func (s *selection) may(r mailbox.Rights) bool { return !s.readOnly && s.folder.Rights.Has(r) }
+func (s *selection) may(r mailbox.Rights) bool {
+	return !s.readOnly && !s.stale && s.folder.Rights.Has(r)
+}
 
 func (c *conn) tellPossibleFlags() {
 	s := c.selected

@@ -16,6 +16,7 @@ import (
 	"unicode/utf8"
 
 	"grange/internal/mailbox"
+	"grange/internal/quorum"
 )
 
 type (
@@ -174,7 +175,15 @@ func (b *batch) invoke(ctx context.Context, i invocation) {
 		return
 	}
 	var result any
+	writes := slices.Contains([]string{"set", "copy", "import"}, path.Base(i.name))
 	err := c.prepare(i)
+	if writes {
+		ctx = quorum.WithAccess(ctx, quorum.Write)
+	}
+	refusedAsStale := writes && quorum.IsStale(ctx)
+	if refusedAsStale {
+		err = quorum.ErrNoMajority
+	}
 	if err == nil {
 		result, err = m.run(c, ctx)
 	}
@@ -183,7 +192,8 @@ func (b *batch) invoke(ctx context.Context, i invocation) {
 		e := fromDomain(err)
 		if e == nil {
 			b.logTrouble(ctx, err)
-			if e = refused("serverUnavailable"); slices.Contains([]string{"set", "copy", "import"}, path.Base(name)) {
+			e = refused("serverUnavailable")
+			if writes && !refusedAsStale {
 				e = refused("serverPartialFail")
 			}
 		}

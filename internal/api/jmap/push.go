@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"grange/internal/mailbox"
+	"grange/internal/quorum"
 )
 
 const (
@@ -69,10 +70,14 @@ func (q *request) events(ctx context.Context) error {
 	defer cancel()
 	defer context.AfterFunc(q.stopping, cancel)() //nolint:contextcheck // either of the two ends the stream
 	now, err := q.moment(ctx)
-	if err == nil {
-		q.stream(ctx, now)
+	if err != nil {
+		return err
 	}
-	return err
+	if !quorum.IsStale(ctx) { // its header did not say "stale", so the stream ends with the majority
+		ctx = quorum.WithAccess(ctx, quorum.Write)
+	}
+	q.stream(ctx, now)
+	return nil
 }
 
 func (q *request) stream(ctx context.Context, now moment) {

@@ -22,6 +22,7 @@ import (
 	"grange/internal/mta"
 	"grange/internal/panics"
 	"grange/internal/people"
+	"grange/internal/quorum"
 	"grange/internal/spool"
 )
 
@@ -121,7 +122,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *Server) route(pattern string, most int, serve func(*request, context.Context) error) {
 	inFlight := admission.NewAllotment(most, 2*maxConcurrent) // she may have two devices at work
 	s.routes.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-		ctx := r.Context()
+		ctx := quorum.WithAccess(r.Context(), accessOf(r))
 		q := &request{Server: s, w: w, r: r}
 		err := panics.Do("jmap request", func() error { return q.signIn(ctx) })
 		if err == nil && !inFlight.Add(q.login.Person.ID, 1) {
@@ -139,6 +140,14 @@ func (s *Server) route(pattern string, most int, serve func(*request, context.Co
 			q.refuse(ctx, err)
 		}
 	})
+}
+
+// accessOf decides whether a request may be answered from stale state. Method calls that write refine it.
+func accessOf(r *http.Request) quorum.Access {
+	if strings.HasPrefix(r.URL.Path, "/jmap/upload/") {
+		return quorum.Write
+	}
+	return quorum.MemberRead
 }
 
 // take counts memory until the request ends.
@@ -189,6 +198,9 @@ func (q *request) refuse(ctx context.Context, err error) {
 		p = problem(http.StatusNotFound, "There is no such account or blob.")
 	case errors.Is(err, mailbox.ErrQuota):
 		p = problem(http.StatusInsufficientStorage, "The account is full.")
+	case errors.Is(err, quorum.ErrNoMajority):
+		q.w.Header().Set("Retry-After", "5")
+		p = problem(http.StatusServiceUnavailable, quorum.Explanation)
 	default:
 		q.logTrouble(ctx, err)
 		p = problem(http.StatusServiceUnavailable, "The mail cannot be reached now. Please try again.")
@@ -197,7 +209,7 @@ func (q *request) refuse(ctx context.Context, err error) {
 }
 
 func (s *Server) logTrouble(ctx context.Context, err error) {
-	if ctx.Err() == nil {
+	if ctx.Err() == nil && !errors.Is(err, quorum.ErrNoMajority) {
 		s.o.Logger.LogAttrs(ctx, slog.LevelWarn, "a jmap request failed", slog.Any("error", err))
 	}
 }

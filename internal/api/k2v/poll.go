@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"grange/internal/index/item"
+	"grange/internal/quorum"
 	"grange/internal/store"
 )
 
@@ -57,7 +58,7 @@ func (p *poll) Ready(ctx context.Context) bool {
 	if !time.Now().Before(p.until) {
 		return true
 	}
-	ctx, cancel := context.WithDeadline(ctx, p.until)
+	ctx, cancel := context.WithDeadline(quorum.Begin(ctx, quorum.Read), p.until)
 	defer cancel()
 	p.ctx = ctx
 	err := p.guard(func() error {

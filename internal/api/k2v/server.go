@@ -22,6 +22,7 @@ import (
 	"grange/internal/catalog"
 	"grange/internal/index/item"
 	"grange/internal/panics"
+	"grange/internal/quorum"
 	"grange/internal/store"
 	"grange/internal/trace"
 )
@@ -202,6 +203,9 @@ func (c *call) attrs() []slog.Attr {
 
 // serve finds out who asks for what, and does it.
 func (c *call) serve() error {
+	if c.r.Method == http.MethodPost && (c.r.URL.Query().Has("search") || c.r.URL.Query().Has("poll_range")) {
+		c.ctx = quorum.WithAccess(c.ctx, quorum.Read)
+	}
 	c.store = c.server.o.Store.Begin(c.ctx, c.expect())
 	defer c.store.End()
 	if err := c.share.Enter(); err != nil {

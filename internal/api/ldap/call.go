@@ -10,6 +10,7 @@ import (
 
 	"grange/internal/admission"
 	"grange/internal/panics"
+	"grange/internal/quorum"
 )
 
 // operation is one of the protocol.
@@ -79,7 +80,7 @@ func (c *conn) answer(ctx context.Context, packet []byte, share *admission.Share
 	if err := r.parse(packet); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.server.o.RequestTimeout)
+	ctx, cancel := context.WithTimeout(quorum.Begin(ctx, quorum.Read), c.server.o.RequestTimeout)
 	defer cancel()
 	began := time.Now()
 	err := r.guard(ctx)

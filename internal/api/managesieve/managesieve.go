@@ -22,6 +22,7 @@ import (
 	"grange/internal/mailbox/filter"
 	"grange/internal/panics"
 	"grange/internal/people"
+	"grange/internal/quorum"
 )
 
 // Options are the parts of a Server.
@@ -98,6 +99,8 @@ func (s *session) explain(ctx context.Context, err error) error {
 		return errTooMany
 	case errors.Is(err, people.ErrRefused) || errors.Is(err, people.ErrKeyClosed):
 		return &wire.Error{Message: `"Name or password is wrong."`, Close: s.mailbox != nil}
+	case errors.Is(err, quorum.ErrNoMajority):
+		return &wire.Error{Code: "TRYLATER", Message: quorum.Explain(ctx)}
 	case !slow:
 		s.o.Logger.LogAttrs(ctx, slog.LevelWarn, "managesieve request failed", slog.Any("error", err))
 	}
@@ -105,6 +108,7 @@ func (s *session) explain(ctx context.Context, err error) error {
 }
 
 func (s *session) AuthenticatePlain(ctx context.Context, identity, name, password string) error {
+	ctx = quorum.Begin(ctx, quorum.Read)
 	if identity != "" && identity != name {
 		return s.explain(ctx, people.ErrRefused)
 	}
@@ -116,6 +120,7 @@ func (s *session) AuthenticatePlain(ctx context.Context, identity, name, passwor
 }
 
 func (s *session) ListScripts(ctx context.Context) (all []managesieve.ScriptInfo, _ error) {
+	ctx = quorum.Begin(ctx, quorum.Read)
 	now, err := filter.Read(ctx, s.mailbox)
 	if err != nil {
 		return nil, s.explain(ctx, err)
@@ -127,6 +132,7 @@ func (s *session) ListScripts(ctx context.Context) (all []managesieve.ScriptInfo
 }
 
 func (s *session) GetScript(ctx context.Context, name string) (string, error) {
+	ctx = quorum.Begin(ctx, quorum.Read)
 	now, err := filter.Read(ctx, s.mailbox)
 	if err != nil {
 		return "", s.explain(ctx, err)
@@ -151,6 +157,7 @@ func (s *session) CheckScript(ctx context.Context, text string) (string, error) 
 }
 
 func (s *session) PutScript(ctx context.Context, name, text string) (updated bool, err error) {
+	ctx = quorum.Begin(ctx, quorum.Write)
 	err = filter.Change(ctx, s.mailbox, func(now *filter.Settings) error {
 		_, updated = now.Scripts[name]
 		now.Scripts[name] = text
@@ -161,6 +168,7 @@ func (s *session) PutScript(ctx context.Context, name, text string) (updated boo
 
 // changeScript changes the settings, if they have a script of the name.
 func (s *session) changeScript(ctx context.Context, name string, change func(*filter.Settings) error) error {
+	ctx = quorum.Begin(ctx, quorum.Write)
 	return s.explain(ctx, filter.Change(ctx, s.mailbox, func(now *filter.Settings) error {
 		if _, ok := now.Scripts[name]; !ok {
 			return errNoScript
@@ -170,6 +178,7 @@ func (s *session) changeScript(ctx context.Context, name string, change func(*fi
 }
 
 func (s *session) SetActive(ctx context.Context, name string) error {
+	ctx = quorum.Begin(ctx, quorum.Write)
 	set := func(now *filter.Settings) error {
 		now.Active = name
 		return nil

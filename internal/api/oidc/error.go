@@ -9,6 +9,7 @@ import (
 	"github.com/zitadel/oidc/v3/pkg/oidc"
 
 	"grange/internal/admission"
+	"grange/internal/quorum"
 	"grange/internal/store"
 )
 
@@ -70,6 +71,9 @@ func fromDomain(err error) *Error {
 	if e, ok := errors.AsType[*oidc.Error](err); ok { // of the library's checks
 		return &Error{Code: Code(e.ErrorType), Description: e.Description}
 	}
+	if errors.Is(err, quorum.ErrNoMajority) {
+		return &Error{Code: TemporarilyUnavailable, Description: cutOffDescription}
+	}
 	if errors.Is(err, admission.ErrBusy) || errors.Is(err, store.ErrUnavailable) {
 		return &Error{Code: TemporarilyUnavailable, Description: "Too many people ask, or a machine is away"}
 	}
@@ -111,4 +115,14 @@ func (c *call) fail(err error) {
 		Code        Code   `json:"error"`
 		Description string `json:"error_description,omitempty"`
 	}{e.Code, e.Description})
+}
+
+const cutOffDescription = "This server is cut off from the other sites"
+
+// French is what the error page says beside Description; "": nothing.
+func (e *Error) French() string {
+	if e.Description == cutOffDescription {
+		return quorum.ExplanationFrench
+	}
+	return ""
 }

@@ -68,7 +68,7 @@ func (s *session) Fileread(q *wire.Request) (_ io.ReaderAt, err error) {
 	defer panics.Recover("sftp request", &err)
 	r := new(reader)
 	r.handle, err = s.newHandle(q.Filepath, func() error {
-		return s.existing(q.Filepath, func(_ *files.Tree, found *files.Info) error {
+		return s.existing(s.reading, q.Filepath, func(_ *files.Tree, found *files.Info) error {
 			if r.info = found; files.IsFolder(found.Path) {
 				return errFolder
 			}
@@ -99,7 +99,7 @@ func (r *reader) ReadAt(p []byte, offset int64) (n int, err error) {
 }
 
 func (r *reader) fill(c *chunk, offset int64) error {
-	ctx, size := r.s.ctx, min(chunkBytes, r.info.Size-offset)
+	ctx, size := r.s.reading, min(chunkBytes, r.info.Size-offset)
 	t, err := r.s.open(ctx, r.name)
 	if err != nil {
 		return err
@@ -167,7 +167,7 @@ func (s *session) OpenFile(q *wire.Request) (_ wire.WriterAtReaderAt, err error)
 		}
 		return nil
 	}
-	w.handle, err = s.newHandle(q.Filepath, func() error { return s.at(q.Filepath, begin) })
+	w.handle, err = s.newHandle(q.Filepath, func() error { return s.at(s.ctx, q.Filepath, begin) })
 	return w, err
 }
 
@@ -278,7 +278,7 @@ func (s *session) stat(name string) (e entry, err error) {
 	if w := s.writing[name]; w != nil {
 		return entry{name, w.draft.Size(), cmp.Or(w.draft.Modified, time.Now())}, nil
 	}
-	err = s.existing(name, func(_ *files.Tree, found *files.Info) error {
+	err = s.existing(s.reading, name, func(_ *files.Tree, found *files.Info) error {
 		e = entryOf(found)
 		return nil
 	})
@@ -318,16 +318,16 @@ func (l *lister) ListAt(into []fs.FileInfo, _ int64) (n int, err error) {
 
 func (l *lister) read() (page []*files.Info, next string, err error) {
 	if l.name == "/" {
-		p, err := l.s.person(l.s.ctx)
+		p, err := l.s.person(l.s.reading)
 		if err == nil {
-			page, err = l.s.server.o.Files.Buckets(l.s.ctx, p)
+			page, err = l.s.server.o.Files.Buckets(l.s.reading, p)
 		}
 		return page, "", err
 	}
-	t, err := l.s.open(l.s.ctx, l.name)
+	t, err := l.s.open(l.s.reading, l.name)
 	if err != nil {
 		return nil, "", err
 	}
 	defer t.Close()
-	return t.ReadFolder(l.s.ctx, l.folder.path, l.after)
+	return t.ReadFolder(l.s.reading, l.folder.path, l.after)
 }

@@ -29,6 +29,7 @@ import (
 	"grange/internal/files"
 	"grange/internal/panics"
 	"grange/internal/people"
+	"grange/internal/quorum"
 	"grange/internal/store/record"
 )
 
@@ -44,6 +45,8 @@ const (
 	checkEvery = 5 * time.Second
 
 	hostKeySetting = "secret/sftp/host"
+
+	staleNotice = "This server is cut off from the other sites. Your files may be out of date, and are read-only.\r\n"
 )
 
 // Options are the parts and settings of a Server. Those without a default are needed.
@@ -108,12 +111,13 @@ func HostKey(ctx context.Context, c *catalog.Client) (ssh.Signer, error) {
 
 // conn is one connection of SSH.
 type conn struct {
-	server   *Server
-	raw      net.Conn
-	client   netip.Addr
-	login    *people.Program
-	atWork   atomic.Int32 // requests under way, and open handles
-	stopping atomic.Bool
+	server    *Server
+	raw       net.Conn
+	client    netip.Addr
+	login     *people.Program
+	atWork    atomic.Int32 // requests under way, and open handles
+	stopping  atomic.Bool
+	toldStale atomic.Bool
 }
 
 // Wake implements tcpserver.Conn. A file that is on its way can be finished.
@@ -160,10 +164,20 @@ type loginKey struct{}
 
 func (c *conn) config(ctx context.Context) (*ssh.ServerConfig, error) {
 	o, safe := &c.server.o, ssh.SupportedAlgorithms()
+	ctx = quorum.Begin(ctx, quorum.MemberRead)
+	var early ssh.ServerPreAuthConn
 	// The login goes with the permissions: the library hands on only those of the way that has succeeded.
 	permit := func(login *people.Program, err error) (*ssh.Permissions, error) {
+		if errors.Is(err, quorum.ErrUnavailable) { // SSH has no temporary refusal: any would read as a wrong password
+			_ = early.SendAuthBanner(quorum.Explanation + "\r\n")
+			_ = c.raw.Close()
+		}
 		if err != nil {
 			return nil, err
+		}
+		if quorum.IsStale(ctx) {
+			_ = early.SendAuthBanner(staleNotice)
+			c.toldStale.Store(true)
 		}
 		login.Private = nil // files need none
 		return &ssh.Permissions{ExtraData: map[any]any{loginKey{}: login}}, nil
@@ -171,6 +185,7 @@ func (c *conn) config(ctx context.Context) (*ssh.ServerConfig, error) {
 	config := &ssh.ServerConfig{
 		Config:        ssh.Config{KeyExchanges: safe.KeyExchanges, Ciphers: safe.Ciphers, MACs: safe.MACs},
 		ServerVersion: "SSH-2.0-Grange", MaxAuthTries: 10, PublicKeyAuthAlgorithms: safe.PublicKeyAuths,
+		PreAuthConnCallback: func(conn ssh.ServerPreAuthConn) { early = conn },
 		PasswordCallback: func(m ssh.ConnMetadata, password []byte) (*ssh.Permissions, error) {
 			a := people.Attempt{Name: m.User(), Password: string(password), Client: c.client, Agent: "SFTP"}
 			return permit(o.People.LogInProgram(ctx, a, people.ForFiles))
@@ -270,7 +285,7 @@ func (c *conn) serveSession(ctx context.Context, asked ssh.NewChannel, idle *tim
 }
 
 func (s *Server) logTrouble(ctx context.Context, err error) {
-	if ctx.Err() == nil {
+	if ctx.Err() == nil && !errors.Is(err, quorum.ErrNoMajority) {
 		s.o.Logger.LogAttrs(ctx, slog.LevelWarn, "an sftp request failed", slog.Any("error", err))
 	}
 }

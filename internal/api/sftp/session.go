@@ -10,6 +10,7 @@ import (
 	"time"
 
 	wire "github.com/pkg/sftp"
+	"golang.org/x/crypto/ssh"
 
 	"grange/internal/admission"
 	"grange/internal/api/exchange"
@@ -18,6 +19,7 @@ import (
 	"grange/internal/index/object"
 	"grange/internal/panics"
 	"grange/internal/people"
+	"grange/internal/quorum"
 	"grange/internal/spool"
 	"grange/internal/store"
 )
@@ -25,15 +27,21 @@ import (
 // session is one run of SFTP. Its exported methods are the library's handlers.
 type session struct {
 	*conn
-	ctx     context.Context //nolint:containedctx // the library passes none to reads and writes
+	ctx context.Context //nolint:containedctx // the library passes none to reads and writes
+	// reading is ctx for operations that only read: they may get stale state.
+	reading context.Context //nolint:containedctx // as ctx
+	stderr  io.Writer
 	handles int
 	broken  bool               // a request has panicked
 	writing map[string]*writer // by path
 	chunks  [2]chunk           // the one that was used last comes first
 }
 
-func (c *conn) serveFiles(ctx context.Context, channel io.ReadWriteCloser, idle *time.Timer) {
-	s := &session{conn: c, ctx: ctx, writing: map[string]*writer{}}
+func (c *conn) serveFiles(ctx context.Context, channel ssh.Channel, idle *time.Timer) {
+	s := &session{
+		conn: c, ctx: quorum.Begin(ctx, quorum.Write), reading: quorum.Begin(ctx, quorum.MemberRead),
+		stderr: channel.Stderr(), writing: map[string]*writer{},
+	}
 	t := &turns{ReadWriteCloser: channel, conn: c, idle: idle, done: ctx.Done(), busy: make(chan struct{}, 1)}
 	defer t.end()
 	handlers := wire.Handlers{FileGet: s, FilePut: s, FileCmd: s, FileList: s}
@@ -74,12 +82,16 @@ var refusals = []struct{ cause, answer error }{
 	{store.ErrTooLarge, refusedError("the file is too large")},
 	{store.ErrPrecondition, errChanged},
 	{store.ErrNoObject, errChanged},
+	{quorum.ErrNoMajority, refusedError("this server is cut off from the other sites; please try again later")},
 	{admission.ErrBusy, errBusy},
 	{spool.ErrFull, errBusy},
 }
 
 // explain is the one place where the end of an operation becomes an answer.
 func (s *session) explain(operation string, err error) error {
+	if quorum.IsStale(s.reading) && !s.toldStale.Swap(true) {
+		_, _ = io.WriteString(s.stderr, staleNotice) // a client that is gone needs no notice
+	}
 	_, refused := errors.AsType[refusedError](err)
 	for _, r := range refusals {
 		if !refused && errors.Is(err, r.cause) {
@@ -118,14 +130,14 @@ func (s *session) open(ctx context.Context, name string) (*files.Tree, error) {
 }
 
 // at does something with what is at a path; nil: nothing is.
-func (s *session) at(name string, do func(t *files.Tree, found *files.Info) error) error {
-	t, err := s.open(s.ctx, name)
+func (s *session) at(ctx context.Context, name string, do func(t *files.Tree, found *files.Info) error) error {
+	t, err := s.open(ctx, name)
 	if err != nil {
 		return err
 	}
 	defer t.Close()
 	_, path := cut(name)
-	found, err := t.Stat(s.ctx, path)
+	found, err := t.Stat(ctx, path)
 	if err != nil {
 		return err
 	}
@@ -133,8 +145,8 @@ func (s *session) at(name string, do func(t *files.Tree, found *files.Info) erro
 }
 
 // existing is at for something that must be there.
-func (s *session) existing(name string, do func(*files.Tree, *files.Info) error) error {
-	return s.at(name, func(t *files.Tree, found *files.Info) error {
+func (s *session) existing(ctx context.Context, name string, do func(*files.Tree, *files.Info) error) error {
+	return s.at(ctx, name, func(t *files.Tree, found *files.Info) error {
 		if found == nil {
 			return files.ErrNotFound
 		}
@@ -154,9 +166,11 @@ func (s *session) Filecmd(r *wire.Request) (err error) {
 	case path == "":
 		err = errTop
 	case r.Method == "Mkdir":
-		err = s.at(r.Filepath, func(t *files.Tree, _ *files.Info) error { return t.MakeFolder(s.ctx, path) })
+		err = s.at(s.ctx, r.Filepath, func(t *files.Tree, _ *files.Info) error { return t.MakeFolder(s.ctx, path) })
 	case r.Method == "Rename", r.Method == "PosixRename":
-		err = s.existing(r.Filepath, func(t *files.Tree, from *files.Info) error { return s.rename(t, from, r) })
+		err = s.existing(s.ctx, r.Filepath, func(t *files.Tree, from *files.Info) error {
+			return s.rename(t, from, r)
+		})
 	default:
 		err = s.remove(r)
 	}
@@ -172,7 +186,7 @@ func (s *session) remove(r *wire.Request) error {
 		w.dropped = true
 		delete(s.writing, r.Filepath)
 	}
-	return s.at(r.Filepath, func(t *files.Tree, found *files.Info) error {
+	return s.at(s.ctx, r.Filepath, func(t *files.Tree, found *files.Info) error {
 		switch {
 		case found == nil && w != nil:
 			return nil
@@ -205,7 +219,7 @@ func (s *session) rename(t *files.Tree, from *files.Info, r *wire.Request) error
 			return errOpen
 		}
 	}
-	return s.at(r.Target, func(into *files.Tree, there *files.Info) error {
+	return s.at(s.ctx, r.Target, func(into *files.Tree, there *files.Info) error {
 		if there != nil && (r.Method == "Rename" || files.IsFolder(there.Path) || files.IsFolder(to)) {
 			return files.ErrExists
 		}
@@ -231,7 +245,7 @@ func (s *session) setstat(r *wire.Request) error {
 	if w := s.writing[r.Filepath]; w != nil {
 		return change(w.draft)
 	}
-	return s.existing(r.Filepath, func(t *files.Tree, found *files.Info) error {
+	return s.existing(s.ctx, r.Filepath, func(t *files.Tree, found *files.Info) error {
 		if has.Size && !files.IsFolder(found.Path) {
 			d := s.newDraft(t, r.Filepath, files.Saving{Source: files.Source{Path: found.Path}, Was: found})
 			defer d.Close(s.ctx)
@@ -256,14 +270,14 @@ func (s *session) StatVFS(r *wire.Request) (_ *wire.StatVFS, err error) {
 	defer panics.Recover("sftp request", &err)
 	const block = 4096
 	var used, left int64
-	p, err := s.person(s.ctx)
+	p, err := s.person(s.reading)
 	switch {
 	case err != nil:
 	case r.Filepath == "/":
-		used, left, err = s.server.o.Files.Room(s.ctx, p)
+		used, left, err = s.server.o.Files.Room(s.reading, p)
 	default:
-		err = s.at(r.Filepath, func(t *files.Tree, _ *files.Info) (err error) {
-			used, left, err = t.Room(s.ctx)
+		err = s.at(s.reading, r.Filepath, func(t *files.Tree, _ *files.Info) (err error) {
+			used, left, err = t.Room(s.reading)
 			return err
 		})
 	}

@@ -12,6 +12,7 @@ import (
 	"grange/internal/mailbox"
 	"grange/internal/mta/dsn"
 	"grange/internal/people"
+	"grange/internal/quorum"
 )
 
 var (
@@ -21,7 +22,7 @@ var (
 	errLogInLater = dsn.New(454, "4.7.0 the password cannot be checked now: try again later")
 )
 
-// loginTimeout is how long a client waits for a cluster without a majority.
+// loginTimeout is how long a client waits for the check of its login, during an election for example.
 const loginTimeout = 20 * time.Second
 
 // AuthMechanisms implements gosmtp.AuthSession.
@@ -77,6 +78,8 @@ func (s *session) logIn(name, password string) error {
 			s.login = l
 			admission.Permit(ctx)
 			return nil
+		case errors.Is(err, quorum.ErrUnavailable): // not the client's mistake
+			return errLogInLater
 		case s.conn.mistakes(mistakesMax / 4):
 			return errMistakes
 		case errors.Is(err, people.ErrRefused) || errors.Is(err, people.ErrKeyClosed):

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"grange/internal/panics"
+	"grange/internal/quorum"
 )
 
 // Conn is the protocol's side of one connection.
@@ -37,12 +38,13 @@ type Server struct {
 // New makes a server. newConn gets each connection with the configuration that Serve got, and does not wait.
 func New(newConn func(net.Conn, *tls.Config) Conn) *Server {
 	s := &Server{newConn: newConn}
-	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.ctx, s.cancel = context.WithCancel(quorum.Begin(context.Background(), quorum.Write))
 	s.mu.listeners, s.mu.conns = map[net.Listener]bool{}, map[net.Conn]Conn{}
 	return s
 }
 
-// Context is that of all requests. It ends with the server.
+// Context is that of all requests. It ends with the server. It is under the deadline of package quorum, and never
+// reads stale state: a request that may begins its own.
 func (s *Server) Context() context.Context { return s.ctx }
 
 // Serve answers those who connect until the listener is closed. With a configuration it speaks TLS from the start. It

@@ -11,6 +11,7 @@ import (
 	"grange/internal/admission"
 	"grange/internal/api/content"
 	"grange/internal/people"
+	"grange/internal/quorum"
 	"grange/internal/site"
 	"grange/internal/store"
 )
@@ -89,6 +90,10 @@ func (c *call) fail(err error) {
 		return
 	case errors.Is(err, site.ErrNoSite) || errors.Is(err, store.ErrNoBucket) || errors.Is(err, site.ErrNoRelease):
 		_ = c.page(http.StatusNotFound, "There is no such site", "Nothing is shown at "+c.host+" here.")
+	case errors.Is(err, quorum.ErrNoMajority):
+		c.w.Header().Set("Retry-After", "5")
+		_ = c.page(http.StatusServiceUnavailable, "Temporarily unavailable · Temporairement indisponible",
+			quorum.Explanation+" · "+quorum.ExplanationFrench)
 	case errors.Is(err, admission.ErrBusy) || errors.Is(err, store.ErrUnavailable):
 		c.w.Header().Set("Retry-After", "1")
 		_ = c.page(http.StatusServiceUnavailable, "Please try again", "Too many people ask, or a machine is away.")

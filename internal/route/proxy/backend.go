@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"grange/internal/quorum"
 	"grange/internal/route"
 )
 
@@ -134,6 +135,9 @@ func (b *backend) state() State {
 // near tells whether the nodes of this one's zone reach the program by themselves. Only they ask it how it is.
 func (b *backend) near() bool { return b.Zone == "" || b.Zone == b.p.o.Zone() }
 
+// cutOff tells whether the program is in another zone while this node reaches no majority.
+func (b *backend) cutOff() bool { return !b.near() && b.p.o.Quorum.CutOff() }
+
 // ranked are the programs in the order in which they are tried: those that live, first those of this node's zone.
 func (s *served) ranked() []*backend {
 	rank := func(b *backend) (n int) {
@@ -157,7 +161,7 @@ func (s *served) ranked() []*backend {
 // restarting tells whether a program stopped so recently that it may be about to come back.
 func (s *served) restarting() bool {
 	return slices.ContainsFunc(s.backends, func(b *backend) bool {
-		return time.Since(b.state().Since) < s.p.o.Restart
+		return !b.cutOff() && time.Since(b.state().Since) < s.p.o.Restart
 	})
 }
 
@@ -179,6 +183,9 @@ func (s *served) RoundTrip(r *http.Request) (*http.Response, error) {
 			answer, err := b.send(r, safe)
 			if err == nil {
 				return answer, nil
+			}
+			if _, unsent := errors.AsType[unsentError](err); unsent && b.cutOff() {
+				err = unsentError{quorum.ErrNoMajority}
 			}
 			failed = cmp.Or(failed, err) // the nearest one says most
 			if _, unsent := errors.AsType[unsentError](err); !unsent {

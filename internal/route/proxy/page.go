@@ -4,6 +4,8 @@ import (
 	"errors"
 	"html/template"
 	"net/http"
+
+	"grange/internal/quorum"
 )
 
 // failurePage is what people see when no program answered. It loads nothing from elsewhere.
@@ -28,6 +30,8 @@ func sayFailure(w http.ResponseWriter, r *http.Request, a *Answer) {
 	switch {
 	case errors.Is(a.Err, errFull):
 		title, text = r.Host+" is busy", "Too many people use it at this moment. Please try again in a minute."
+	case errors.Is(a.Err, quorum.ErrNoMajority):
+		text = quorum.Explanation + " · " + quorum.ExplanationFrench
 	case a.Status == http.StatusGatewayTimeout:
 		text = "The program behind this address took too long. Please try again in a few minutes."
 	}

@@ -35,6 +35,7 @@ import (
 	"time"
 
 	"grange/internal/admission"
+	"grange/internal/quorum"
 	"grange/internal/route"
 )
 
@@ -57,6 +58,8 @@ type Options struct {
 	Stall time.Duration
 	// AnswerWithin is how long a program may think once it has the whole request; 0 means 30 minutes.
 	AnswerWithin time.Duration
+	// Quorum tells whether the node is cut off: programs of other zones are not waited for then. Default: it never is.
+	Quorum *quorum.Monitor
 	// Restart is how long requests wait for a program that stopped just now; 0 means 10 seconds.
 	Restart time.Duration
 	// Answered, if it is set, is told of each request when it is over.
@@ -275,6 +278,9 @@ func (s *served) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // statusOf tells clients whose fault a failure is.
 func statusOf(err error) int {
+	if errors.Is(err, quorum.ErrNoMajority) {
+		return http.StatusServiceUnavailable
+	}
 	if e, ok := errors.AsType[net.Error](err); ok && e.Timeout() || errors.Is(err, context.DeadlineExceeded) {
 		return http.StatusGatewayTimeout
 	}

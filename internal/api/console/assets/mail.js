@@ -114,7 +114,9 @@ if (draft) {
   // With attachments each saving would copy them: then the page asks before it is left.
   async function save() {
     const upTo = changes;
-    const answer = await fetch(draft.action, { method: "POST", headers: asJSON, body: new FormData(draft) });
+    const answer = await fetch(draft.action, {
+      method: "POST", headers: asJSON, body: new FormData(draft), signal: AbortSignal.timeout(30_000),
+    });
     const said = await answer.json();
     status.textContent = said.error ?? status.dataset.saved;
     if (!answer.ok) return;
@@ -133,6 +135,7 @@ if (draft) {
     leaving = true;
   });
   addEventListener("pageshow", () => (leaving = false));
+  document.addEventListener("unanswered", () => (leaving = false));
   addEventListener("beforeunload", (event) => saved !== changes && !leaving && event.preventDefault());
 }
 

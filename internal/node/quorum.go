@@ -1,0 +1,126 @@
+package node
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"grange/internal/api/exchange"
+	"grange/internal/catalog"
+	"grange/internal/id"
+	"grange/internal/quorum"
+)
+
+// newQuorumMonitor makes the monitor that watchQuorum feeds.
+func (n *node) newQuorumMonitor() *quorum.Monitor {
+	return quorum.NewMonitor(quorum.Options{MemberReads: n.c.StaleReads, Changed: n.quorumChanged})
+}
+
+// watchQuorum samples the groups of this node until ctx ends.
+func (n *node) watchQuorum(ctx context.Context) error {
+	tick := time.NewTicker(quorum.SampleInterval)
+	defer tick.Stop()
+	samples := map[id.Group]quorum.Sample{}
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+		clear(samples)
+		for _, g := range n.members.State().Groups {
+			if n.groups.Has(g.ID) {
+				samples[g.ID] = n.sampleGroup(g)
+			}
+		}
+		n.quorum.Observe(samples)
+	}
+}
+
+func (n *node) sampleGroup(g catalog.Group) quorum.Sample {
+	sample := quorum.Sample{Silence: n.groups.Silence(g.ID)}
+	for _, m := range g.Members {
+		if m.Learner {
+			continue
+		}
+		sample.Voters++
+		if m.Node == n.dir.node || n.rpc.Up(m.Node) {
+			sample.Reachable++
+		}
+	}
+	return sample
+}
+
+// quorumChanged logs an outage, and wakes the clients that wait for changes: none will reach this node.
+func (n *node) quorumChanged(g id.Group, lost bool) {
+	if lost {
+		n.changes.Wake(g, nil, true)
+	}
+	if g != id.SystemGroup {
+		return
+	}
+	if !lost {
+		n.log.LogAttrs(context.Background(), slog.LevelInfo, "a majority can be reached again")
+		return
+	}
+	for _, other := range n.members.State().Groups {
+		n.changes.Wake(other.ID, nil, true)
+	}
+	n.log.LogAttrs(context.Background(), slog.LevelWarn, "no majority can be reached: clients are told to try later",
+		slog.Bool("stale_reads", n.quorum.Allows(quorum.MemberRead)))
+}
+
+// staleHeader marks an HTTP answer that was read from the local replica without a majority.
+const staleHeader = "Grange-Stale"
+
+// withQuorumPolicy puts each request under the policy of package quorum. Frontends for members refine its access.
+func withQuorumPolicy(m *quorum.Monitor, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r = r.WithContext(quorum.Begin(r.Context(), exchange.AccessOf(r, quorum.Read)))
+		if m.Allows(quorum.MemberRead) {
+			marker := &staleMarker{ResponseWriter: w, request: r}
+			defer marker.mark() // for an answer without a body
+			w = marker
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// staleMarker adds staleHeader to the answer of a stale request.
+type staleMarker struct {
+	http.ResponseWriter
+	request *http.Request
+	sent    bool
+}
+
+func (w *staleMarker) mark() {
+	if !w.sent && quorum.IsStale(w.request.Context()) {
+		w.Header().Set(staleHeader, "true")
+		w.Header().Set("Cache-Control", "no-store")
+	}
+}
+
+// WriteHeader implements http.ResponseWriter.
+func (w *staleMarker) WriteHeader(status int) {
+	w.mark()
+	w.sent = status >= http.StatusOK
+	w.ResponseWriter.WriteHeader(status)
+}
+
+// Write implements io.Writer.
+func (w *staleMarker) Write(p []byte) (int, error) {
+	w.mark()
+	w.sent = true
+	return w.ResponseWriter.Write(p)
+}
+
+// FlushError is for http.ResponseController.
+func (w *staleMarker) FlushError() error {
+	w.mark()
+	w.sent = true
+	return http.NewResponseController(w.ResponseWriter).Flush()
+}
+
+// Unwrap lets http.ResponseController reach the connection.
+func (w *staleMarker) Unwrap() http.ResponseWriter { return w.ResponseWriter }
