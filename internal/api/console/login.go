@@ -156,18 +156,21 @@ func logInByPasskey(c *call) error {
 func showLogout(c *call) error { return c.show("logout", nil) }
 
 func logOut(c *call) error {
-	done := "logged-out"
+	stillStored := false
 	for _, one := range []*people.Session{c.session, c.pending} {
 		if one == nil {
 			continue
 		}
 		err := c.server.o.People.EndSession(c.ctx, one.Person.ID, one.ID)
 		if errors.Is(err, quorum.ErrNoMajority) {
-			done = "logged-out-here"
+			stillStored = true
 		} else if err != nil {
 			return err
 		}
 	}
 	c.server.o.Browsers.Forget(c.w)
-	return c.done(done, "/login")
+	if stillStored {
+		return c.done("logged-out-here", "/login")
+	}
+	return c.done("logged-out", "/login")
 }

@@ -1,7 +1,5 @@
 // Notices that the server cannot be reached or is cut off, says so, and goes on when it is back.
-//
-// The browser itself follows links and sends forms. While the server is known to be away they are held back, and go
-// out once when it returns. A form that went out and got no answer may have arrived, so only the reader sends it again.
+// Links and forms wait meanwhile. A form that got no answer may have arrived, so only the reader sends it again.
 
 /** @typedef {"up" | "cutOff" | "unreachable"} ServerState */
 /** @typedef {{ go: () => void, needsMajority: boolean }} HeldAction */
@@ -46,7 +44,6 @@ function showState() {
 /** @param {number} ms */
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** @returns {Promise<ServerState>} */
 function ping() {
   pinging ??= fetch("/ping", { cache: "no-store", signal: AbortSignal.timeout(pingTimeoutMs) })
     .then(({ ok, status }) => (ok ? "up" : status === 503 ? "cutOff" : "unreachable"), () => "unreachable")
@@ -81,7 +78,7 @@ async function recover(found) {
   recovering = false;
 }
 
-/** Looks at the connection while the reader is active, so that a failure is known before she sends anything. */
+/** Pings while the reader is active, so that a failure is known early. */
 async function check() {
   if (recovering || pinging || document.hidden || Date.now() - lastPing < pingPauseMs) return;
   // One lost request proves nothing: the browser also aborts it when it leaves the page.
@@ -89,10 +86,9 @@ async function check() {
 }
 
 /**
- * Holds an action back if the server cannot take it now; else watches that it is answered.
+ * Holds an action back if the server cannot take it now, and says whether it did.
  * @param {Event} event
  * @param {HeldAction} action
- * @returns {boolean} whether it was held back
  */
 function holdBack(event, action) {
   held = canGo(action) ? null : action;
@@ -126,10 +122,7 @@ const pathOf = (form) => new URL(form.getAttribute("action") ?? "", location.hre
 /** @param {HTMLFormElement} form */
 const isPost = (form) => form.getAttribute("method") === "post";
 
-/**
- * @param {SubmitEvent} event
- * @returns {HeldAction}
- */
+/** @param {SubmitEvent} event */
 function submission({ target, submitter }) {
   const form = /** @type {HTMLFormElement} */ (target);
   const needsMajority = isPost(form) && !/^\/(login|logout|language)\b/.test(pathOf(form));
@@ -139,7 +132,6 @@ function submission({ target, submitter }) {
 /**
  * The fields of a form that may be stored: no password, code, secret or file.
  * @param {HTMLFormElement} form
- * @returns {HTMLInputElement[]}
  */
 function storableFields(form) {
   const secret = /password|passphrase|secret|token|code|recovery|^(key|present)$/;
@@ -154,7 +146,7 @@ function storeDraft(draft) {
     if (draft) sessionStorage.setItem(draftKey, JSON.stringify(draft));
     else sessionStorage.removeItem(draftKey);
   } catch {
-    // Storage is off or full: the form is sent all the same.
+    // Storage is off or full.
   }
 }
 
@@ -208,8 +200,7 @@ function takeUpDraft() {
 }
 
 /**
- * Leaves the error page of a temporary failure when the server is up: for the page that was asked for, or for that of
- * the form. Nothing is sent again.
+ * Leaves the page of a 503 when the server is up. No form is sent again.
  * @param {HTMLElement} errorPage
  */
 async function retryFrom(errorPage) {
@@ -219,8 +210,8 @@ async function retryFrom(errorPage) {
   errorPage.hidden = false;
   await pause(pingPauseMs);
   await recover(await ping());
-  if (!isForm) return location.reload();
-  location.replace(/** @type {Draft} */ (draft).page);
+  if (isForm && draft) location.replace(draft.page);
+  else location.reload();
 }
 
 addEventListener("submit", (event) => holdBack(event, submission(event)), { capture: true });
