@@ -256,7 +256,9 @@ func (s *outageSite) jmap(method, arguments string) string {
 }
 
 func (s *outageSite) s3(host, service string, r s3.Request) string {
-	signer := &s3sign.Signer{AccessKey: fleet.AccessKey, SecretKey: fleet.SecretKey, Region: fleet.Region, Service: service}
+	signer := &s3sign.Signer{
+		AccessKey: fleet.AccessKey, SecretKey: fleet.SecretKey, Region: fleet.Region, Service: service,
+	}
 	a, err := (&s3.Client{HTTP: s.n.Client(), Host: host, Now: s.n.Now, Signer: signer}).Do(s.t.Context(), r)
 	return fmt.Sprintf("%d %s %v", a.Status, a.Body, err)
 }

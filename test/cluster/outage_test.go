@@ -117,10 +117,11 @@ func (s *outageSite) openProbes() []outageProbe {
 		return s.http("GET", consoleAddress+"/jmap/events?types=*", nil, "Authorization", basicLogin)
 	})
 	poll := begin(func() string {
-		query := url.Values{"poll_range": {""}}
-		first := s.s3(k2vAddress, "k2v", s3.Request{Method: "POST", Bucket: "things", Key: "p", Query: query, Body: []byte("{}")})
-		marker := "{" + regexp.MustCompile(`"seenMarker": ?"[^"]*"`).FindString(first) + "}"
-		return s.s3(k2vAddress, "k2v", s3.Request{Method: "POST", Bucket: "things", Key: "p", Query: query, Body: []byte(marker)})
+		r := s3.Request{Method: "POST", Bucket: "things", Key: "p", Body: []byte("{}")}
+		r.Query = url.Values{"poll_range": {""}}
+		marker := regexp.MustCompile(`"seenMarker": ?"[^"]*"`).FindString(s.s3(k2vAddress, "k2v", r))
+		r.Body = []byte("{" + marker + "}")
+		return s.s3(k2vAddress, "k2v", r)
 	})
 	body, rest := io.Pipe()
 	upload := begin(func() string {
@@ -246,7 +247,8 @@ func TestMembersReadAtACutOffSite(t *testing.T) {
 	s.expect("suspended member", s.tryLogin("bob"), "^422")
 	s.expect("IMAP from the outage", during(`STORE 1 +FLAGS \Flagged`), `\[READ-WRITE\].*\. OK`)
 	must(t, files.Remove("/papers/new.txt"))
-	if page := s.page(s.cookie, "/files/papers"); !strings.Contains(page, "minutes.txt") || strings.Contains(page, "Stale") {
+	page := s.page(s.cookie, "/files/papers")
+	if !strings.Contains(page, "minutes.txt") || strings.Contains(page, "Stale") {
 		t.Errorf("with a majority: got %.600q", page)
 	}
 }
