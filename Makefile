@@ -1,6 +1,6 @@
 # Every target is one line of Go tooling; tools are pinned in tools/go.mod, away from the product's dependencies.
 .DEFAULT_GOAL := help
-.PHONY: help toolchain run cluster build quick test ci fresh-debian cluster-test geo soak-node
+.PHONY: help toolchain run cluster build quick test fresh-debian cluster-test geo soak-node
 .PHONY: release conform accept picture race fuzz sim sim-long soak lint generate verify-generate bench clean
 
 # scripts/install-go puts a Go there if the machine has none that is new enough.
@@ -21,7 +21,7 @@ help: ## List the targets
 toolchain:
 	@scripts/install-go
 
-build quick test ci release conform race fuzz sim sim-long lint generate verify-generate bench: toolchain
+build quick test release conform race fuzz sim sim-long lint generate verify-generate bench: toolchain
 
 build: ## Build the program: bin/grange
 	go build -trimpath -ldflags '$(LDFLAGS)' -o bin/grange ./cmd/grange
@@ -38,9 +38,6 @@ quick: ## Run the tests that need neither root nor anything installed, without t
 
 test: ## Install what the tests need, and run them all; STAGES="unit race" picks stages of scripts/test
 	@scripts/test $(STAGES)
-
-ci: ## Run make test and make lint in one go, as CI does
-	@scripts/test --lint
 
 fresh-debian: ## Prove make run and make test in fresh roots of Debian 12 and 13 (needs root, takes hours)
 	scripts/fresh-debian-test
