@@ -18,11 +18,12 @@ var ErrNotHere = errors.New("catalog: this changes the cluster itself, which a g
 	"say it on a node that stores blocks or votes")
 
 // clusterSettings begin the names of settings that only the nodes that decide may change: who is a member, what all of
-// them write, where everything is copied to, which programs in the homes can be reached from outside, and who the
-// people are.
+// them write, where everything is copied to, which programs in the homes can be reached from outside, who the
+// people are, and what DNS says.
 var clusterSettings = []string{
 	"expelled/", "applicant/", "invitation/", "cluster/", "backup/schedule", RouteSettings, PeopleSettings,
 	"secret/journal/", "secret/oidc/", "secret/sftp/", AlertSettings,
+	"secret/dns/", "dns/records/", "dns/status/", "dns/node/",
 }
 
 // served are the commands that every node may send, since clients and their keys need them. All others change the

@@ -28,9 +28,10 @@ const (
 	challengePoll = 250 * time.Millisecond
 )
 
-// challenge is the TXT record of an open ACME DNS-01 challenge (RFC 8555, 8.4).
+// challenge is an open ACME DNS-01 challenge (RFC 8555, 8.4). Gateways may store one, so it cannot name any record but
+// the TXT record below its domain.
 type challenge struct {
-	Name    string    `json:"name"`
+	Domain  string    `json:"domain"`
 	Value   string    `json:"value"`
 	Expires time.Time `json:"expires"`
 }
@@ -65,7 +66,7 @@ func (s *Service) AddChallenge(ctx context.Context, domain, value string) error 
 	if err := s.o.Catalog.Allow(ctx, format.Five); err != nil {
 		return err
 	}
-	c := challenge{Name: challengeLabel + domain, Value: value, Expires: s.o.Now().UTC().Add(challengeLife)}
+	c := challenge{Domain: domain, Value: value, Expires: s.o.Now().UTC().Add(challengeLife)}
 	change := catalog.SettingChange{Name: challengeName(domain, value), Value: record.Encode(&c)}
 	if _, err := s.o.Catalog.SetSetting(ctx, change); err != nil {
 		return fmt.Errorf("publish the ACME challenge for %s: %w", domain, err)

@@ -29,7 +29,7 @@ type zoneStatus struct {
 // maintain stores this node's profile. The leader also numbers changed zones and removes what is left over.
 func (s *Service) maintain(ctx context.Context) error {
 	v := s.o.Catalog.View()
-	if current, err := v.Format(); err != nil || current < format.Five {
+	if current, err := v.Format(); err != nil || current < format.Five || s.o.Gateway {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)

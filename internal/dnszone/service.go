@@ -33,8 +33,8 @@ type Options struct {
 	// Node is the id of this node, and Profile what follows from its settings.
 	Node    string
 	Profile Profile
-	// Serves tells that this node is a name server.
-	Serves bool
+	// Serves tells that this node is a name server, and Gateway that it may store nothing but challenges.
+	Serves, Gateway bool
 	// Addresses are those of the sites as this node sees them now. It does no I/O.
 	Addresses   func() Addresses
 	MailRecords MailRecords

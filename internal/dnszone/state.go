@@ -99,7 +99,7 @@ func (s *Service) loadState(v catalog.View, revision uint64) (*state, error) {
 		return nil, err
 	}
 	err = eachRecord(v, challengeSetting, func(_ string, c *challenge, _ uint64) {
-		st.addFixed(Certificates, c.Name, dns.TypeTXT, c.Value, challengeTTL)
+		st.addFixed(Certificates, challengeLabel+c.Domain, dns.TypeTXT, c.Value, challengeTTL)
 	})
 	return st, err
 }

@@ -9,7 +9,11 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"google.golang.org/protobuf/proto"
 
+	"grange/internal/catalog"
+	"grange/internal/catalog/catalogpb"
+	"grange/internal/id"
 	"grange/internal/people"
 )
 
@@ -164,5 +168,19 @@ func TestASecondaryIsNotifiedAndLosesItsKey(t *testing.T) {
 	w.Must(w.RemoveSecondary(t.Context(), operator, "example.org", "ns.example.net"))
 	if _, ok := w.TransferSecret("example.org.", "ns.example.net."); ok {
 		t.Error("the key outlives its secondary")
+	}
+}
+
+func TestAGatewayCanStoreOnlyChallenges(t *testing.T) {
+	for _, prefix := range []string{zoneSetting, recordsSetting, statusSetting, profileSetting, challengeSetting} {
+		command, err := proto.Marshal(&catalogpb.Command{
+			Change: &catalogpb.Command_SetSetting{SetSetting: &catalogpb.SetSetting{Name: prefix + "example.org"}},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := catalog.OnlyServes(id.Node{1}, command); (err == nil) != (prefix == challengeSetting) {
+			t.Errorf("%s: %v", prefix, err)
+		}
 	}
 }

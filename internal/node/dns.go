@@ -27,6 +27,7 @@ func (n *node) openDNS(ctx context.Context) error {
 	n.dns = dnszone.New(dnszone.Options{
 		Catalog: n.catalog, People: n.people, Node: n.dir.node.String(), Profile: n.dnsProfile(),
 		Serves: n.c.DNSListen != config.Off, Addresses: n.dnsAddresses, MailRecords: n.mta.DNSRecords,
+		Gateway:    n.c.Gateway,
 		AtProvider: func(string) bool { return false },
 		Leads:      func() bool { return n.leads(id.SystemGroup) },
 		Network:    dnszone.Network{Resolver: resolver.Resolver{Server: n.c.MailResolver}},

@@ -105,7 +105,8 @@ func (x *exchange) parse(packet []byte) (rcode int) {
 	x.tsig = x.query.IsTsig()
 	opt := x.query.IsEdns0()
 	for _, rr := range x.query.Extra {
-		if rr != dns.RR(opt) && rr != dns.RR(x.tsig) {
+		isTSIG := rr == dns.RR(x.tsig) && x.tsig.Algorithm != ""
+		if rr != dns.RR(opt) && !isTSIG {
 			x.tsig = nil
 			return malformed
 		}
