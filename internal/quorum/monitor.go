@@ -198,10 +198,10 @@ func (m *Monitor) Bound(ctx context.Context, g id.Group) (context.Context, conte
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	refuse := func() { cancel(ErrNoMajority) }
-	stopOwn := context.AfterFunc(m.state(g).lost, refuse) //nolint:contextcheck // a signal
+	stopOwn := context.AfterFunc(m.state(g).lost, refuse)
 	stopSystem := stopOwn
 	if g != id.SystemGroup {
-		stopSystem = context.AfterFunc(m.state(id.SystemGroup).lost, refuse) //nolint:contextcheck // a signal
+		stopSystem = context.AfterFunc(m.state(id.SystemGroup).lost, refuse)
 	}
 	if m.Lost(g) {
 		refuse()
