@@ -11,7 +11,7 @@ import (
 
 // guardedPackages, and those below them, are frontends and services: a panic in them must not stop the node.
 const guardedPackages = "api alert association backup calendar certificates files hostname mailbox mta notify people " +
-	"route site worker"
+	"route site worker dnsprovider"
 
 // harmlessCalls cannot reach code that panics on somebody's data.
 const harmlessCalls = "close Close Wait Accept cancel hangUp DiscardRequests AfterFunc CompareAndSwap Lock Unlock"

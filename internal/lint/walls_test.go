@@ -36,7 +36,7 @@ var house = []tier{
 	},
 	{
 		name:       "services",
-		packages:   "site files people mailbox mta calendar association backup alert hostname dnszone",
+		packages:   "site files people mailbox mta calendar association backup alert hostname dnszone dnsprovider",
 		callsStore: true,
 	},
 	{name: "the store", packages: "store"},
@@ -51,7 +51,7 @@ var house = []tier{
 	{
 		name: "ground", packages: "id format checksum seal trace admission accesslog cors website lifecycle ballast " +
 			"handover s3sign lint watch route history password pdf phrase dnscheck message spool imapwire panics " +
-			"contentline ical vcard textfile redact quorum",
+			"contentline ical vcard textfile redact portmap proxyprotocol quorum",
 	},
 }
 
