@@ -54,7 +54,7 @@ func (p *planner) resolveConflicts(wanted, live []libdns.RR) []libdns.RR {
 	}
 	var obstacles []libdns.RR
 	for _, id := range slices.Sorted(maps.Keys(conflicts)) {
-		if p.choices != nil && (slices.Contains(p.choices.Adopt, id) || slices.Contains(p.choices.Adopt, AdoptAll)) {
+		if p.adopts(id) {
 			p.adopted[id] = true
 			for _, r := range conflicts[id] {
 				p.claim(r)
@@ -77,6 +77,41 @@ func (p *planner) resolveConflicts(wanted, live []libdns.RR) []libdns.RR {
 			return contradicts(o, w) && (!published || isCNAME(o) || isCNAME(w))
 		})
 	})
+}
+
+func (p *planner) adopts(conflictID string) bool {
+	return p.choices != nil && (slices.Contains(p.choices.Adopt, conflictID) || slices.Contains(p.choices.Adopt, AdoptAll))
+}
+
+// mailPolicies are the records that tell other servers to distrust all mail servers but the cluster's, with the labels
+// that stand before the mail domain.
+var mailPolicies = map[string]string{"SPF": "", "DMARC": "_dmarc.", "MTA-STS": "_mta-sts."}
+
+// withoutPrematurePolicies leaves out new mail policies of a domain whose MX records still lead elsewhere: they would
+// have its mail refused or quarantined.
+func (p *planner) withoutPrematurePolicies(wanted []libdns.RR) []libdns.RR {
+	return filter(wanted, func(r libdns.RR) bool {
+		prefix, isPolicy := mailPolicies[purposeOf(r)]
+		if !isPolicy || slices.ContainsFunc(p.live, func(l libdns.RR) bool {
+			return l.Name == r.Name && purposeOf(l) == purposeOf(r)
+		}) {
+			return true
+		}
+		domain := strings.TrimPrefix(libdns.AbsoluteName(r.Name, p.zone), prefix)
+		if !p.mailIsElsewhere(domain) {
+			return true
+		}
+		p.warn("New SPF, DMARC and MTA-STS records for %s wait until its MX records lead to the cluster.", domain)
+		return false
+	})
+}
+
+// mailIsElsewhere tells whether a conflict keeps all of the cluster's MX records for a domain out of the zone.
+func (p *planner) mailIsElsewhere(domain string) bool {
+	isMX := func(r libdns.RR) bool { return r.Type == "MX" && libdns.AbsoluteName(r.Name, p.zone) == domain }
+	live, wanted := filter(p.live, isMX), filter(p.wanted, isMX)
+	isOurs := func(r libdns.RR) bool { return contains(wanted, r) || p.ledger.owns(idOf(r), p.now) }
+	return len(live) > 0 && len(wanted) > 0 && !slices.ContainsFunc(live, isOurs) && !p.adopts(domain+"/MX")
 }
 
 func conflictLabel(r libdns.RR) string {

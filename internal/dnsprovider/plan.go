@@ -109,7 +109,7 @@ func makePlan(in planInput) (*syncPlan, error) {
 	p.ZonePlan = ZonePlan{
 		Zone: in.zone, Changes: []RecordChange{}, Conflicts: []Conflict{}, Held: []ZoneRecord{}, Warnings: []string{},
 	}
-	wanted, live := byName(p.publishable()), byName(in.live)
+	wanted, live := byName(p.withoutPrematurePolicies(p.publishable())), byName(in.live)
 	names := slices.Concat(slices.Collect(maps.Keys(wanted)), slices.Collect(maps.Keys(live)))
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {

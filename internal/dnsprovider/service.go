@@ -25,7 +25,7 @@ var (
 	ErrInvalid  = errors.New("the request is not valid")
 	ErrExists   = errors.New("the zone has a DNS provider already")
 	ErrNotFound = errors.New("the zone has no DNS provider")
-	ErrProvider = errors.New("the zone cannot be read from its provider")
+	ErrProvider = errors.New("cannot read the zone")
 )
 
 const maxZones = 32

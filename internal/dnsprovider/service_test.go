@@ -113,6 +113,20 @@ func TestAForeignAddressDoesNotStopAFailover(t *testing.T) {
 	})
 }
 
+func TestMailPoliciesWaitForTheMXRecord(t *testing.T) {
+	inWorld(t, backend.Gandi, func(t *testing.T, w *world) {
+		const old = "@ 3600 MX 5 mx.example.net."
+		harmless := []string{`k._domainkey 3600 TXT "v=DKIM1; p=A"`, `_dmarc.lists 3600 TXT "v=DMARC1; p=reject"`}
+		all := append(slices.Clone(harmless), "@ 3600 MX 10 mail.example.org.", `@ 3600 TXT "v=spf1 mx -all"`,
+			`_dmarc 3600 TXT "v=DMARC1; p=reject"`, `_mta-sts 3600 TXT "v=STSv1; id=1"`)
+		w.mock.Add(old)
+		w.start(all...)
+		w.checkRecords(append(harmless, old)...)
+		w.apply(PlanChoices{Adopt: []string{"example.org/MX"}})
+		w.checkRecords(all...)
+	})
+}
+
 func TestAProxiedRecordIsAConflict(t *testing.T) {
 	inWorld(t, backend.Cloudflare, func(t *testing.T, w *world) {
 		w.mock.Add("@ 1 A 192.0.2.1 proxied")
