@@ -45,13 +45,13 @@ function showState() {
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 function ping() {
-  pinging ??= fetch("/ping", { cache: "no-store", signal: AbortSignal.timeout(pingTimeoutMs) })
+  return (pinging ??= fetch("/ping", { cache: "no-store", signal: AbortSignal.timeout(pingTimeoutMs) })
     .then(({ ok, status }) => (ok ? "up" : status === 503 ? "cutOff" : "unreachable"), () => "unreachable")
-    .finally(() => {
+    .then((found) => {
       pinging = null;
       lastPing = Date.now();
-    });
-  return pinging;
+      return /** @type {ServerState} */ (found);
+    }));
 }
 
 /** @param {HeldAction} action */
