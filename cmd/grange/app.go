@@ -69,6 +69,7 @@ func (a *app) root() *cobra.Command {
 	root.AddCommand(
 		a.serverCommand(), a.configCommand(), a.statusCommand(),
 		a.accountCommand(), a.userCommand(), a.bucketCommand(), a.siteCommand(), a.keyCommand(), a.kmsCommand(),
+		a.keyFileCommand(),
 		a.personCommand(), a.groupCommand(), a.loginCommand(), a.journalCommand(), a.recoveryKeyCommand(),
 		a.associationCommand(),
 		a.webhookCommand(), a.alertCommand(), a.routeCommand(), a.mailCommand(),
@@ -137,7 +138,20 @@ func (a *app) settings() (*config.Loaded, error) {
 	if a.tokenFile != "" {
 		environ = append(slices.Clip(environ), "GRANGE_ADMIN_TOKEN_FILE="+a.tokenFile)
 	}
-	return config.Load(config.Sources{Environ: environ, UID: a.uid})
+	return loadForClient(config.Sources{Environ: environ, UID: a.uid})
+}
+
+// loadForClient leaves the cluster-wide settings out if they do not fit: they may rely on flags of the server.
+func loadForClient(sources config.Sources) (*config.Loaded, error) {
+	l, err := config.Load(sources)
+	if err == nil {
+		return l, nil
+	}
+	sources.Cluster = &config.ClusterCopy{}
+	if l, alone := config.Load(sources); alone == nil {
+		return l, nil
+	}
+	return nil, err
 }
 
 // client speaks to the node that the flags, the environment or the data directory name.

@@ -247,7 +247,7 @@ func reference() string {
 }
 
 func flagsOf(c *cobra.Command) string {
-	if c.Name() == "server" || c.Parent().Name() == "config" {
+	if c.Flags().Lookup("s3-listen") != nil {
 		return "  all settings are flags: see configuration.md\n"
 	}
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)

@@ -10,7 +10,8 @@ import (
 )
 
 func (a *app) configCommand() *cobra.Command {
-	return group("config", "Look at the configuration", a.configCheckCommand(), a.configShowCommand())
+	return group("config", "Look at the configuration, and change cluster-wide settings", a.configCheckCommand(),
+		a.configShowCommand(), a.configGetCommand(), a.configSetCommand(), a.configUnsetCommand(), a.configApplyCommand())
 }
 
 func (a *app) configCheckCommand() *cobra.Command {
@@ -39,14 +40,21 @@ func (a *app) configCheckCommand() *cobra.Command {
 func (a *app) configShowCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "show", Short: "Show the configuration that the server would start with, as a file", Args: exactly(),
+		Long: "A comment above a value says where it comes from: the cluster, the file, the environment or a flag. The " +
+			"others are defaults.\nWith --json --origins each setting is an object of its value and its origin.",
 	}
 	file := configFlags(c)
+	origins := c.Flags().Bool("origins", false, "with --json, tell where each value comes from")
 	c.RunE = func(*cobra.Command, []string) error {
 		l, err := a.load(c, *file)
 		if err != nil {
 			return err
 		}
-		return a.show(l.Config, func(w io.Writer) { _, _ = w.Write(l.WriteTOML()) })
+		var shown any = l.Config
+		if *origins {
+			shown = valuesOf(l)
+		}
+		return a.show(shown, func(w io.Writer) { _, _ = w.Write(l.WriteTOMLWithOrigins()) })
 	}
 	return c
 }

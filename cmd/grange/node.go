@@ -15,7 +15,7 @@ import (
 func (a *app) nodeCommand() *cobra.Command {
 	return a.onNode(group("node", "Invite nodes to the cluster, look at them and expel them",
 		a.nodeInviteCommand(), a.nodeAcceptCommand(), a.nodeListCommand(), a.nodeConnectCommand(),
-		a.nodeRenameCommand(), a.nodeForgetCommand(), a.nodeBlockCommand()))
+		a.nodeRenameCommand(), a.nodeRestartCommand(), a.nodeForgetCommand(), a.nodeBlockCommand()))
 }
 
 func (a *app) nodeInviteCommand() *cobra.Command {
@@ -26,7 +26,8 @@ func (a *app) nodeInviteCommand() *cobra.Command {
 			"use once.\n" +
 			"The machine that uses it waits, and learns nothing of the cluster, until you accept it. With --accept it is a " +
 			"member at\n" +
-			"once, and so is whoever else gets hold of the token first: carry such a token yourself.",
+			"once, and so is whoever else gets hold of the token first: carry such a token yourself. With cluster.share_key " +
+			"a new\nmember is sent the encryption keys.",
 	}
 	c.Flags().DurationVar(&o.ValidFor, "valid-for", 24*time.Hour, "`DURATION` in which the token can be used")
 	c.Flags().BoolVar(&o.Accept, "accept", false, "accept whoever uses the token, without asking")

@@ -43,6 +43,7 @@ func (a *app) serverCommand() *cobra.Command {
 	c.RunE = func(*cobra.Command, []string) error {
 		l, err := a.load(c, *file)
 		if err != nil {
+			handover.Inherit().Withdraw()
 			return err
 		}
 		syscall.Umask(0o077) // what a node writes is nobody else's
@@ -64,9 +65,15 @@ func (a *app) serve(ctx context.Context, l *config.Loaded) error {
 	sockets := handover.Inherit()
 	ctx, stop := stopBySignal(ctx, sockets)
 	defer stop()
-	err := node.Run(ctx, node.Options{Loaded: l, Logger: log, Sockets: sockets, AskToken: a.askToken})
-	restart := errors.Is(context.Cause(ctx), node.ErrRestart) || errors.Is(err, node.ErrRestart)
+	served := false
+	err := node.Run(ctx, node.Options{
+		Loaded: l, Logger: log, Sockets: sockets, AskToken: a.askToken, Ready: func(node.Runtime) { served = true },
+	})
+	restart := errors.Is(context.Cause(ctx), node.ErrRestart) || errors.Is(err, node.ErrRestart) && ctx.Err() == nil
 	if err != nil && !errors.Is(err, node.ErrRestart) {
+		if !served {
+			sockets.Withdraw()
+		}
 		return fmt.Errorf("server: %w", err)
 	}
 	log.LogAttrs(ctx, slog.LevelInfo, "node has stopped")

@@ -29,10 +29,10 @@ func (a *app) statusCommand() *cobra.Command {
 			"wants somebody,\n" +
 			"and says what to do; one with NOTE tells what is below its target and is being mended. One with WARNING\n" +
 			"is about the set-up, such as a missing backup, and does not change the state. The cluster is\n" +
-			"  healthy   every node is up, and a comparison proved that every block has all its copies\n" +
+			"  healthy   every node is up, every service works, and a comparison proved that every block has all its copies\n" +
 			"  checking  nothing is known to be wrong, but the comparison is not finished\n" +
-			"  degraded  everything works, with something below its target\n" +
-			"  critical  something does not work now, or content cannot be found",
+			"  degraded  storage works, with something below its target or another service in trouble\n" +
+			"  critical  storage does not work now, or content cannot be found",
 	})
 	c.Flags().BoolVar(&check, "check", false, "end with exit code 8 unless the cluster is healthy")
 	c.Flags().BoolVar(&watch, "watch", false, "look again every two seconds, in the same place, until Ctrl-C")
@@ -74,6 +74,7 @@ func writeStatus(w io.Writer, s admin.Status) {
 	fmt.Fprintf(w, "node\t%s\n", strings.TrimSpace(s.Name+" "+s.Node))
 	fmt.Fprintf(w, "cluster\t%s\n", s.Cluster)
 	fmt.Fprintf(w, "version\t%s\n", s.Version)
+	writeServices(w, s.Services)
 	if s.Upgrade != nil {
 		fmt.Fprintf(w, "upgrade\t%s\n", s.Upgrade)
 	}
@@ -114,6 +115,21 @@ func writeStatus(w io.Writer, s admin.Status) {
 	for _, d := range s.Disks {
 		fmt.Fprintf(w, "disk\t%s: %s, %s used of %s, %s free, %s garbage\n", d.Path, d.State, size(d.Used), size(d.Capacity),
 			size(d.Free), size(d.Garbage))
+	}
+}
+
+// writeServices has a line for each state that a service is in, the worst first.
+func writeServices(w io.Writer, services []admin.ServiceStatus) {
+	for _, state := range []admin.State{admin.Critical, admin.Degraded, admin.Checking, admin.Healthy, admin.Off} {
+		var names []string
+		for _, s := range services {
+			if s.State == state {
+				names = append(names, string(s.Name))
+			}
+		}
+		if len(names) > 0 {
+			fmt.Fprintf(w, "services\t%s: %s\n", state, strings.Join(names, ", "))
+		}
 	}
 }
 

@@ -159,6 +159,12 @@ func (a *Alerts) Targets(ctx context.Context) ([]*Target, error) {
 	return readAll[Target](a.o.Catalog.View(), targetSetting)
 }
 
+// HasTargets reports whether this node's replica of the catalog has any.
+func (a *Alerts) HasTargets() bool {
+	all, err := readAll[Target](a.o.Catalog.View(), targetSetting)
+	return err == nil && len(all) > 0
+}
+
 // Add adds a target. It will be told of the troubles that are open.
 func (a *Alerts) Add(ctx context.Context, s TargetSettings) (*Target, error) {
 	if err := s.check(); err != nil {

@@ -38,6 +38,8 @@ type Applicant struct {
 	Waits   bool         `json:"waits"`  // its program knows that it may have to wait
 	// Settings are compared with the inviting node's, and never stored. An older program sends none.
 	Settings *SharedSettings `json:"settings,omitempty"`
+	// WantsKeys says that it has no encryption keys, and a place to store the cluster's. It is never stored.
+	WantsKeys bool `json:"wants_keys,omitempty"`
 }
 
 // ProposedRole is a [layout.Role] with the names that it has between nodes and in the catalog.
@@ -77,6 +79,10 @@ type Welcome struct {
 	Peers   []Peer     `json:"peers"`
 	// Settings are those of the inviting node. An older program sends none.
 	Settings *SharedSettings `json:"settings,omitempty"`
+	// Values are the cluster-wide settings by path.
+	Values map[string]string `json:"values,omitempty"`
+	// Keys is the text of the encryption key file, for an applicant that asked for it and may have it.
+	Keys []byte `json:"keys,omitempty"`
 }
 
 // InviteOptions say what an invitation is good for.
@@ -120,7 +126,7 @@ func Invite(ctx context.Context, c *catalog.Client, self id.Node, o InviteOption
 func dropExpired(ctx context.Context, c *catalog.Client, v catalog.View) error {
 	return v.EachSetting(invitationPrefix, func(s catalog.Setting) error {
 		var i invitation
-		if json.Unmarshal(s.Value, &i) == nil && time.Since(i.Expires) < validFor {
+		if json.Unmarshal(s.Value, &i) == nil && (time.Since(i.Expires) < validFor || i.isStillNeeded(v)) {
 			return nil
 		}
 		_, err := c.SetSetting(ctx, catalog.SettingChange{Name: s.Name, Expected: &s.Revision})
@@ -133,7 +139,7 @@ func dropExpired(ctx context.Context, c *catalog.Client, v catalog.View) error {
 
 // Admit answers a node that asks to join: it is the transport's JoinHandler. A node that waits, or is a member already,
 // may ask again, since the answer may have been lost. Errors are told to the stranger.
-func Admit(c *catalog.Client, d *Directory, own *SharedSettings) tlsnet.JoinHandler {
+func Admit(c *catalog.Client, d *Directory, in Inviter) tlsnet.JoinHandler {
 	return func(ctx context.Context, from id.Node, raw []byte) ([]byte, error) {
 		var r joinRequest
 		if err := json.Unmarshal(raw, &r); err != nil {
@@ -143,7 +149,11 @@ func Admit(c *catalog.Client, d *Directory, own *SharedSettings) tlsnet.JoinHand
 			return nil, fmt.Errorf("the node joins by version %d, this one by %d: give both the same program", r.Version,
 				joinVersion)
 		}
-		replica, err := admit(ctx, c, from, r, own)
+		replica, err := admit(ctx, c, from, r, in)
+		var keys []byte
+		if err == nil {
+			keys, err = in.keysFor(ctx, c, from, r)
+		}
 		if errors.Is(err, ErrWaiting) && r.Waits {
 			return json.Marshal(Welcome{Version: joinVersion, Waiting: true})
 		}
@@ -153,14 +163,19 @@ func Admit(c *catalog.Client, d *Directory, own *SharedSettings) tlsnet.JoinHand
 		if err := d.Refresh(); err != nil {
 			return nil, err
 		}
+		values, err := in.ClusterValues(c.View())
+		if err != nil {
+			return nil, err
+		}
 		return json.Marshal(Welcome{
-			Version: joinVersion, Cluster: d.State().Cluster.ID, Replica: replica, Peers: d.Peers(), Settings: own,
+			Version: joinVersion, Cluster: d.State().Cluster.ID, Replica: replica, Peers: d.Peers(), Settings: in.Settings,
+			Values: values, Keys: keys,
 		})
 	}
 }
 
 func admit(
-	ctx context.Context, c *catalog.Client, from id.Node, r joinRequest, own *SharedSettings,
+	ctx context.Context, c *catalog.Client, from id.Node, r joinRequest, in Inviter,
 ) (id.Replica, error) {
 	v, err := c.Read(ctx)
 	if err != nil {
@@ -181,7 +196,7 @@ func admit(
 	}
 	_, err = v.Node(from)
 	if errors.Is(err, catalog.ErrNotFound) {
-		err = apply(ctx, c, v, from, r, own)
+		err = apply(ctx, c, v, from, r, in)
 	}
 	if err != nil {
 		return 0, err
@@ -194,7 +209,7 @@ func admit(
 
 // apply puts a stranger among those who wait, or lets it pass if its invitation accepts it.
 func apply(
-	ctx context.Context, c *catalog.Client, v catalog.View, from id.Node, r joinRequest, own *SharedSettings,
+	ctx context.Context, c *catalog.Client, v catalog.View, from id.Node, r joinRequest, in Inviter,
 ) error {
 	switch _, err := v.Setting(applicantPrefix + from.String()); {
 	case err == nil:
@@ -214,10 +229,14 @@ func apply(
 		return err
 	}
 	// Only now, because the refusal tells something about the cluster. The same node may use the invitation again.
-	if err := own.checkApplicant(r.Settings); err != nil || i.Accepts {
+	if !in.offersKeys(v, r.Applicant) {
+		err = in.Settings.checkApplicant(r.Settings)
+	}
+	if err != nil || i.Accepts {
 		return err
 	}
 	r.Settings = nil
+	r.WantsKeys = false
 	value, err := json.Marshal(Waiting{Node: from, Since: time.Now().Truncate(time.Second).UTC(), Applicant: r.Applicant})
 	if err != nil {
 		return err

@@ -57,7 +57,7 @@ func (s *SharedSettings) checkApplicant(applicant *SharedSettings) error {
 	case applicant == nil || s.SameKeys(applicant):
 		return nil
 	case len(applicant.Keys) == 0:
-		return errors.New("the cluster is encrypted: give the new node a copy of its encryption_key_file" + again)
+		return errNeedsKeyFile
 	case len(s.Keys) == 0:
 		return errors.New("the cluster has no encryption_key_file: take that setting from the new node" + again)
 	default:

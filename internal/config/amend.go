@@ -11,8 +11,8 @@ import (
 	"github.com/knadh/koanf/v2"
 )
 
-// Change is a setting that a file is to have, by its path, such as "web.domain", with its value as TOML has it. An empty
-// Value removes the setting.
+// Change is a setting that a file is to have, by its path, such as "web.domain", with its value as TOML has it. An
+// empty Value removes the setting.
 type Change struct{ Path, Value string }
 
 // ChangeTo is the change that gives a setting a value in the form of [Config.Text].

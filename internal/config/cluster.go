@@ -21,7 +21,8 @@ var clusterWide = []string{
 	"dav.listen", "dav.domain", "sftp.listen",
 	"web.listen", "web.tls_listen", "web.domain", "web.contact",
 	"acme.email", "acme.directory", "acme.profile", "acme.wildcards", "acme.nameserver",
-	"cluster.share_key",
+	"dns.listen",
+	"cluster.stale_reads", "cluster.share_key",
 	"alert.delay",
 }
 

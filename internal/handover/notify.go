@@ -3,6 +3,7 @@ package handover
 import (
 	"os"
 	"strconv"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -33,4 +34,18 @@ func Reloading() string {
 		panic("handover: no monotonic clock: " + err.Error()) // every Linux has one
 	}
 	return "RELOADING=1\nMONOTONIC_USEC=" + strconv.FormatInt(now.Nano()/1000, 10)
+}
+
+// Supervised reports whether systemd listens to [Notify].
+func Supervised() bool { return os.Getenv("NOTIFY_SOCKET") != "" }
+
+// WatchdogTimeout is how long systemd waits for "WATCHDOG=1" before it ends this process (sd_watchdog_enabled(3)); 0 if
+// it does not.
+func WatchdogTimeout() time.Duration {
+	microseconds, err := strconv.ParseInt(os.Getenv("WATCHDOG_USEC"), 10, 53)
+	watched := os.Getenv("WATCHDOG_PID")
+	if err != nil || microseconds <= 0 || watched != "" && watched != strconv.Itoa(os.Getpid()) {
+		return 0
+	}
+	return time.Duration(microseconds) * time.Microsecond
 }

@@ -136,7 +136,8 @@ func (s *Sockets) keepLocked(name string, l net.Listener) error {
 	return nil
 }
 
-// Store puts the sockets into the store of systemd, which knows those that it has already.
+// Store puts the sockets into the store of systemd, which knows those that it has already. It closes the inherited
+// sockets that nobody has asked for: clients of a service that was turned off would wait in them for ever.
 func (s *Sockets) Store() error {
 	if s == nil {
 		return nil
@@ -144,6 +145,11 @@ func (s *Sockets) Store() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var errs []error
+	for _, l := range s.mu.inherited {
+		s.mu.stale = append(s.mu.stale, l.name)
+		errs = append(errs, l.Close())
+	}
+	s.mu.inherited = nil
 	for _, name := range s.mu.stale {
 		errs = append(errs, Notify("FDSTOREREMOVE=1\nFDNAME="+name))
 	}
@@ -152,6 +158,23 @@ func (s *Sockets) Store() error {
 	}
 	s.mu.stale = nil
 	return errors.Join(errs...)
+}
+
+// Withdraw takes all sockets out of the store of systemd. After a failure the next start may fail too, again and
+// again: clients are better refused, and go to another node.
+func (s *Sockets) Withdraw() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	names := slices.Clone(s.mu.stale)
+	for _, l := range s.mu.inherited {
+		names = append(names, l.name)
+	}
+	for _, k := range s.mu.kept {
+		names = append(names, k.name)
+	}
+	for _, name := range names {
+		_ = Notify("FDSTOREREMOVE=1\nFDNAME=" + name) // the caller reports the failure that matters
+	}
 }
 
 // Release says that no process follows this one by [Sockets.Become]. What systemd has is its own.

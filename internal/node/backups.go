@@ -16,6 +16,7 @@ import (
 	"grange/internal/id"
 	"grange/internal/kv"
 	"grange/internal/panics"
+	"grange/internal/redact"
 	"grange/internal/worker"
 )
 
@@ -270,6 +271,9 @@ func (b *backups) addStatus(s *admin.Status, now time.Time) {
 		return
 	}
 	s.Backup, s.Drill = last, drill
+	if schedule != nil {
+		s.BackupTarget = redact.URL(schedule.Target.URL)
+	}
 	if drill != nil && drill.Failure != "" {
 		s.Findings = append(s.Findings,
 			admin.Found(admin.Degraded, "drill-failed", drill.Backup, drill.Failure).Advise("do.drill-again"))

@@ -19,6 +19,7 @@ import (
 func (n *node) findings(now time.Time) (all []admin.Finding) {
 	for _, source := range []func(time.Time) []admin.Finding{
 		n.metaFindings, n.diskFindings, n.roomFindings, n.groupFindings, n.pastFindings, n.workerFindings, n.cert.findings,
+		n.configCopy.findings, n.listenerFindings,
 		n.clocks.findings, n.lineFindings, n.placeFindings, n.mailFindings,
 		n.refusals.findings, n.troubles.findings, n.meet.findings, n.keyFindings, n.keyWatch.findings,
 		n.alertFindings, n.panicFindings, n.dnsZoneFindings,

@@ -111,6 +111,10 @@ func openDataDir(path string, ring *seal.Ring) (*dataDir, error) {
 		return nil, err
 	}
 	d := &dataDir{path: path, lock: lock, ring: ring}
+	if err := setStoreAside(path); err != nil {
+		_ = lock.Close()
+		return nil, &DirError{path, "has an unused store that cannot be moved (" + err.Error() + ")", "check the disk"}
+	}
 	if err := d.load(); err != nil {
 		_ = lock.Close()
 		return nil, err

@@ -59,17 +59,32 @@ func (n *node) joinCluster(ctx context.Context) error {
 	n.log.LogAttrs(ctx, slog.LevelInfo, "joining a cluster", slog.Any("through", token.Addresses),
 		slog.String("node", n.dir.node.String()),
 		slog.String("address", *n.rpc.address.Load()))
+	_, noPlace := n.placeForKeys()
 	w, err := n.askToJoin(ctx, token, cluster.Applicant{
 		Name: n.proposedName(), Address: *n.rpc.address.Load(), Role: cluster.ProposedRole(n.configuredRole()),
 		Program: Version(),
 		Format:  format.Current,
-		Waits:   true, Settings: n.sharedSettings(),
+		Waits:   true, Settings: n.sharedSettings(), WantsKeys: n.ring == nil && noPlace == nil,
 	})
+	if err != nil && n.ring == nil && noPlace != nil && strings.Contains(err.Error(), "encryption_key_file") {
+		return fmt.Errorf("%w. This one has none: %w", err, noPlace)
+	}
 	if err != nil {
 		return err
 	}
+	restart, err := n.takeWelcome(ctx, w)
+	if err != nil {
+		return err
+	}
+	if err := n.dir.joined(w); err != nil {
+		return err
+	}
+	if restart {
+		n.log.LogAttrs(ctx, slog.LevelInfo, "the node has joined, and starts again with what the cluster has sent")
+		return ErrRestart
+	}
 	n.warnOfDifferences(ctx, w.Settings)
-	return n.dir.joined(w)
+	return nil
 }
 
 // readToken is the text of the invitation, wherever the settings say that it is; empty for a member whose token is
@@ -244,6 +259,8 @@ func (n *node) awaitIntroduction(ctx context.Context) {
 	}
 }
 
+var errNoCatalog = errors.New("the node has joined, and waits for the other nodes to send the catalog")
+
 // awaitCatalog waits until this node's replica of the catalog has the cluster's record: at once but for the first
 // start.
 func (n *node) awaitCatalog(ctx context.Context) (err error) {
@@ -253,6 +270,7 @@ func (n *node) awaitCatalog(ctx context.Context) (err error) {
 	for {
 		n.cluster, err = n.catalog.View().Cluster()
 		if !errors.Is(err, catalog.ErrNotFound) {
+			n.state.Store(&errStarting)
 			return err
 		}
 		select {
@@ -262,6 +280,7 @@ func (n *node) awaitCatalog(ctx context.Context) (err error) {
 		}
 		if time.Since(told) > troublePause {
 			told = time.Now()
+			n.state.Store(&errNoCatalog)
 			n.log.LogAttrs(ctx, slog.LevelWarn, "waiting for the cluster to send its catalog",
 				slog.String("cluster", n.dir.identity.Cluster))
 		}

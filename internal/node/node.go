@@ -76,6 +76,9 @@ type Options struct {
 // what Run returns when the node itself wants that.
 var ErrRestart = errors.New("the node is restarting")
 
+// errOwnRestart is the cause of a restart by the admin API, of which the caller of Run knows nothing.
+var errOwnRestart = fmt.Errorf("%w by request", ErrRestart)
+
 // node is a node on its way up, running, or on its way down.
 type node struct {
 	panics panicRecord
@@ -155,6 +158,10 @@ type node struct {
 	workers    *workers
 	running    atomic.Pointer[workers] // the same, for those that may come before it
 
+	configCopy       *configCopy
+	listenerFailures []listenerFailure
+	restart          func() // stops the node, and has Run return ErrRestart
+
 	keeper *surplus.Keeper // of blocks: what others rely on stays
 
 	mta     *mta.MTA
@@ -212,7 +219,17 @@ func Run(ctx context.Context, o Options) (err error) {
 	n.quorum = n.newQuorumMonitor()
 	n.limit = limitMemory(int64(n.c.Memory))
 	n.state.Store(&errStarting)
-	defer func() { err = errors.Join(err, n.close()) }()
+	n.configCopy = newConfigCopy(n)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	n.restart = func() { cancel(errOwnRestart) }
+	defer n.supervise(ctx)()
+	defer func() {
+		err = errors.Join(err, n.close())
+		if errors.Is(context.Cause(ctx), errOwnRestart) {
+			err = errors.Join(err, ErrRestart)
+		}
+	}()
 	if err := n.start(ctx); err != nil {
 		if ctx.Err() != nil || errors.Is(err, context.Canceled) && n.ended.Err() != nil {
 			return nil // asked to stop while it started; or a part failed, which close tells
@@ -235,7 +252,7 @@ func (n *node) start(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
 		n.openRing, n.openDataDir, n.startTraces, n.openListeners, n.openMeta, n.applyRecovery, n.joinCluster, n.startGroups,
 		n.enterCluster, n.openBlocks,
-		n.takeRole, n.shareBlocks, n.buildStore, n.openMTA, n.openAlerts, n.startRepair,
+		n.startConfigCopy, n.takeRole, n.shareBlocks, n.buildStore, n.openMTA, n.openAlerts, n.startRepair,
 		n.readTrustedProxies, n.openDAV, n.openConsole, n.startWorkers,
 		n.startRoutes, n.firstStart, n.startMTA,
 		n.openDNS, n.openWeb, n.openLDAP, n.listenDNS, n.serve,
@@ -466,7 +483,7 @@ func (n *node) announce(ctx context.Context, r Runtime) {
 // stopServing lets requests in flight finish and closes the listeners.
 func (n *node) stopServing(ctx context.Context) error {
 	state := "STOPPING=1"
-	if errors.Is(context.Cause(ctx), ErrRestart) {
+	if errors.Is(context.Cause(ctx), ErrRestart) || errors.Is(context.Cause(n.ended), ErrRestart) {
 		state = handover.Reloading()
 	}
 	n.state.Store(&errStopping)

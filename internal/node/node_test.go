@@ -380,6 +380,9 @@ func TestSystemdIsToldWhenTheNodeIsReady(t *testing.T) {
 		b := make([]byte, 64)
 		_ = conn.SetReadDeadline(time.Now().Add(5 * time.Second))
 		n, err := conn.Read(b)
+		for err == nil && (bytes.HasPrefix(b, []byte("EXTEND_TIMEOUT_USEC=")) || bytes.HasPrefix(b, []byte("STATUS="))) {
+			n, err = conn.Read(b) // of a start that takes its time
+		}
 		if err != nil || string(b[:n]) != want {
 			t.Errorf("got %q, %v, want %q", b[:n], err, want)
 		}

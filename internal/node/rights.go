@@ -20,6 +20,7 @@ var deciders = map[string]bool{
 	methodGo:            true,
 	methodWorkers:       true,
 	methodAlerts:        true,
+	methodRestart:       true,
 	methodShortage:      true,
 }
 

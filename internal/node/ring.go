@@ -15,7 +15,7 @@ import (
 // openRing reads the keys that objects are encrypted with, if the node was given some.
 func (n *node) openRing(ctx context.Context) error {
 	path := n.c.EncryptionKeyFile
-	if path == "" {
+	if path == "" || n.awaitsKeyFile() {
 		return nil
 	}
 	raw, err := textfile.ReadSecret(path)

@@ -230,7 +230,7 @@ func (n *node) startTransport(clusterID [16]byte) error {
 		},
 		Lowest: func() uint16 { return uint16(n.members.State().Cluster.Format) },
 		May:    n.may, Methods: &n.rpc.methods, Errors: errorCodes(),
-		Join:   cluster.Admit(n.catalog, n.members, n.sharedSettings()),
+		Join:   cluster.Admit(n.catalog, n.members, n.inviter()),
 		Events: n.rpcEvents(), Tracer: n.tracer, Logger: n.log,
 		StrangerBytes: n.budget.strangers / 4,
 	})

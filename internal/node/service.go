@@ -82,7 +82,10 @@ func (n *node) openServices(ctx context.Context) error {
 		if s.address == config.Off {
 			continue
 		}
-		f, err := n.listen(ctx, s)
+		f, err := n.listenWhole(ctx, s)
+		if err != nil && n.skipListener(ctx, s, err) {
+			continue
+		}
 		if err != nil {
 			return err
 		}

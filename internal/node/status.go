@@ -67,6 +67,7 @@ func (n *node) status(ctx context.Context) admin.Status {
 		s.Findings = append(s.Findings, admin.Found(admin.Degraded, "webhook-fails", f.Name, f.Error).About(f.Name).
 			Advise("do.repair-webhook"))
 	}
+	s.Services = n.serviceStatus(&s)
 	return s
 }
 

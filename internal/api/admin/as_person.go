@@ -52,6 +52,8 @@ var journaled = map[string]people.Action{
 	"POST /v1/nodes/{node}/block":                 people.MachineBlocked,
 	"PATCH /v1/nodes/{node}":                      people.MachineRenamed,
 	"DELETE /v1/nodes/{node}":                     people.MachineForgotten,
+	"POST /v1/nodes/{node}/restart":               people.MachineRestarted,
+	"PATCH /v1/config":                            people.SettingsChanged,
 	"PATCH /v1/layout/nodes/{node}":               people.LayoutStaged,
 	"PUT /v1/layout/copies":                       people.LayoutStaged,
 	"POST /v1/layout/apply":                       people.LayoutApplied,

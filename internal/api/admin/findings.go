@@ -92,6 +92,9 @@ func (s *Status) Conclude(now time.Time) {
 				f.TextPhrase = new(phrase.New("detail", name(f.Node), *f.TextPhrase))
 			}
 		}
+		if f.State == Healthy && f.Wanted() && f.Service() != StorageService {
+			f.State = Degraded // all is not well while a service waits for its operator
+		}
 		f.Text = phrase.Sentence(f.Text)
 		all = append(all, f)
 	}
@@ -108,6 +111,7 @@ func (s *Status) Conclude(now time.Time) {
 			s.Problems = append(s.Problems, f.String())
 		}
 	}
+	s.concludeServices()
 	if s.Whole != nil {
 		s.Whole.State, s.Whole.Summary = s.State, all
 	}

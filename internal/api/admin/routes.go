@@ -37,6 +37,7 @@ func (rt route) pattern() string {
 func (s *Server) routes() []route {
 	page, node := []string{"after", "max"}, []string{"node"}
 	services := slices.Concat(s.peopleRoutes(), s.overviewRoutes(), s.alertRoutes(), s.mailRoutes(), s.affairsRoutes())
+	services = append(services, s.configRoutes()...)
 	services = append(services, s.dnsZoneRoutes()...)
 	return append(services, []route{
 		{

@@ -81,6 +81,7 @@ type Options struct {
 	Workers Workers
 	Cluster Cluster
 	Backups Backups
+	Config  Configuration
 	Alerts  *alert.Alerts
 	Mail    *mta.MTA
 	Affairs *association.Service

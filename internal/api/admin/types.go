@@ -24,6 +24,8 @@ type Status struct {
 	Events    Events    `json:"events"`
 	// Backup is the last complete backup; absent when there never was one.
 	Backup *backup.Last `json:"backup,omitempty"`
+	// BackupTarget is where the scheduled backups go; absent when none are scheduled.
+	BackupTarget string `json:"backup_target,omitempty"`
 	// Drill is the last restore drill; absent when there never was one.
 	Drill *backup.LastDrill `json:"drill,omitempty"`
 	// Whole is how the cluster is that the node is a member of; absent while the node is alone in it.
@@ -37,6 +39,8 @@ type Status struct {
 	State State `json:"state"`
 	// Findings are all that there is to say, the worst first.
 	Findings []Finding `json:"findings"`
+	// Services tell how each part is that the findings are about.
+	Services []ServiceStatus `json:"services,omitempty"`
 	// Problems are those that want somebody, one line each; empty when nobody is wanted.
 	Problems []string `json:"problems"`
 	// Warnings are about how the cluster is set up, such as that it has no backup. They count neither for State nor as

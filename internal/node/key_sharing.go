@@ -1,0 +1,136 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+
+	"grange/internal/catalog"
+	"grange/internal/cluster"
+	"grange/internal/config"
+	"grange/internal/id"
+	"grange/internal/people"
+	"grange/internal/seal"
+)
+
+// KeyFileName is what a key file in config.Loaded.KeyDir is called.
+const KeyFileName = "encryption-keys"
+
+// inviter is what this node tells those that join by its invitations.
+func (n *node) inviter() cluster.Inviter {
+	return cluster.Inviter{
+		Settings: n.sharedSettings(), SharesKeys: n.sharesKeys, ReleaseKeys: n.releaseKeys,
+		ClusterValues: func(v catalog.View) (map[string]string, error) {
+			values, _, err := readClusterValues(v)
+			return values, err
+		},
+	}
+}
+
+// sharesKeys reports cluster.share_key. The cluster's value is taken from v, so that turning it off holds at once.
+func (n *node) sharesKeys(v catalog.View) bool {
+	if n.o.Loaded.Origin("cluster.share_key").Local() {
+		return n.c.ShareKey
+	}
+	values, _, err := readClusterValues(v)
+	return err == nil && values["cluster.share_key"] == "true"
+}
+
+// releaseKeys returns the text of the key file, once the audit log says who gets it.
+func (n *node) releaseKeys(ctx context.Context, to id.Node, a cluster.Applicant) ([]byte, error) {
+	if n.state.Load() != nil {
+		return nil, cluster.ErrWaiting // the audit log is not open, and the applicant asks again
+	}
+	entry := people.Entry{Action: people.MachineGivenKeys, Name: a.Name, Detail: to.String()}
+	if err := n.people.Note(ctx, people.Actor{Name: "node " + n.dir.node.Short()}, entry); err != nil {
+		n.log.LogAttrs(ctx, slog.LevelWarn, "the encryption keys are not sent yet: the audit log cannot be written",
+			slog.String("node", to.Short()), slog.Any("error", err))
+		return nil, cluster.ErrWaiting
+	}
+	n.log.LogAttrs(ctx, slog.LevelWarn, "the encryption keys were sent to a node that was accepted",
+		slog.String("node", to.Short()), slog.String("address", a.Address))
+	return n.ring.FileText(), nil
+}
+
+func isRegularOrMissing(path string) bool {
+	info, err := os.Stat(path)
+	return err != nil || info.Mode().IsRegular()
+}
+
+// awaitsKeyFile reports that encryption_key_file does not exist on a node that has yet to join, and may get it then.
+func (n *node) awaitsKeyFile() bool {
+	if _, err := os.Lstat(n.c.EncryptionKeyFile); n.c.Join == "" || !errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+	var known identity
+	raw, err := os.ReadFile(filepath.Join(n.c.DataDir, identityName))
+	return errors.Is(err, fs.ErrNotExist) || err == nil && json.Unmarshal(raw, &known) == nil && known.Cluster == ""
+}
+
+// placeForKeys is the file in which a joining node would store the cluster's keys.
+func (n *node) placeForKeys() (string, error) {
+	path := n.c.EncryptionKeyFile
+	if path == "" && n.o.Loaded.KeyDir() == "" {
+		return "", errors.New("there is neither a settings file nor a home directory")
+	}
+	if path == "" {
+		path = filepath.Join(n.o.Loaded.KeyDir(), KeyFileName)
+	}
+	parent := existing(filepath.Dir(path))
+	if err := unix.Access(parent, unix.W_OK); err != nil {
+		return "", fmt.Errorf("write into %s: %w", parent, err)
+	}
+	return path, n.apartFromData(parent)
+}
+
+// storeKeys writes the keys that came with a welcome, and returns the file. It overwrites no other keys.
+func (n *node) storeKeys(text []byte) (string, error) {
+	if _, err := seal.ParseRing(text); err != nil {
+		return "", err
+	}
+	path, err := n.placeForKeys()
+	if err != nil {
+		return "", err
+	}
+	if old, err := os.ReadFile(path); !errors.Is(err, fs.ErrNotExist) && !bytes.Equal(old, text) {
+		path += "-" + n.dir.node.Short() // the file is that of another cluster's node on this machine
+	}
+	if err := makeDir(filepath.Dir(path)); err != nil {
+		return "", err
+	}
+	return path, writeFile(path, text, 0o600)
+}
+
+// takeWelcome stores the keys and the cluster-wide settings of a welcome, and reports whether the node has to start
+// again to use them. It comes before the node records that it has joined: after a crash it asks again.
+func (n *node) takeWelcome(ctx context.Context, w cluster.Welcome) (restart bool, err error) {
+	c := n.configCopy
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	if len(w.Keys) > 0 && n.ring == nil {
+		path, err := n.storeKeys(w.Keys)
+		if err != nil {
+			return false, fmt.Errorf("join: store the cluster's encryption keys: %w", err)
+		}
+		if err := c.writeLocked(config.ClusterCopy{KeyFile: path}); err != nil {
+			return false, err
+		}
+		n.log.LogAttrs(ctx, slog.LevelWarn, "the cluster's encryption keys were stored", slog.String("file", path))
+	}
+	if err := c.storeValuesLocked(ctx, w.Values); err != nil {
+		n.log.LogAttrs(ctx, slog.LevelWarn, "the cluster-wide settings cannot be used on this node", slog.Any("error", err))
+	}
+	next, err := c.next()
+	if err != nil {
+		return false, err
+	}
+	return n.ring == nil && next.EncryptionKeyFile != "" || len(n.c.RestartNeeded(&next.Config)) > 0, nil
+}

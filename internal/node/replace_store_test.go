@@ -1,0 +1,29 @@
+package node
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestAnUnusedStoreIsSetAsideWholeAlsoAfterACrash(t *testing.T) {
+	dir := t.TempDir()
+	l := settings(t, dir)
+	r := start(t, l)
+	before, err := r.client(t, l).Status(t.Context())
+	must(t, errors.Join(err, r.stop()))
+	folder := filepath.Join(dir, replacedPrefix+"test")
+	must(t, os.WriteFile(filepath.Join(dir, replaceMarkName), []byte(filepath.Base(folder)), 0o600))
+	must(t, os.Mkdir(folder, 0o700))
+	must(t, os.Rename(filepath.Join(dir, metaName), filepath.Join(folder, metaName))) // here the power failed
+
+	after, err := start(t, l).client(t, l).Status(t.Context())
+	if err != nil || after.Cluster == before.Cluster || after.Node == before.Node {
+		t.Errorf("the new store: %+v, %v", after, err)
+	}
+	l = settings(t, folder)
+	if old, err := start(t, l).client(t, l).Status(t.Context()); err != nil || old.Cluster != before.Cluster {
+		t.Errorf("the old store: %+v, %v", old, err)
+	}
+}

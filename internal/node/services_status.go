@@ -1,0 +1,21 @@
+package node
+
+import (
+	"grange/internal/api/admin"
+	"grange/internal/config"
+)
+
+// serviceStatus lists the services that are set up, as far as this node's settings and its replica of the catalog tell.
+func (n *node) serviceStatus(s *admin.Status) []admin.ServiceStatus {
+	hasNames := len(n.dnsNames()) > 0
+	return admin.NewServices(map[admin.ServiceName]bool{
+		admin.StorageService:      true,
+		admin.ListenerService:     true,
+		admin.ReachabilityService: hasNames && s.Whole != nil,
+		admin.NameService:         hasNames,
+		admin.CertificateService:  n.c.WebTLSListen != config.Off || n.cert != nil,
+		admin.MailService:         n.c.HasMail(),
+		admin.BackupService:       s.Backup != nil || s.BackupTarget != "",
+		admin.AlertService:        n.alerts.HasTargets(),
+	})
+}
