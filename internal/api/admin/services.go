@@ -21,7 +21,7 @@ const (
 )
 
 // Off is the state of a service that is not set up. The cluster as a whole never has it.
-const Off State = "off"
+const Off = State("off")
 
 // ServiceStatus is how one service is: as the worst of its findings.
 type ServiceStatus struct {

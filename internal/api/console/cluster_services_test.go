@@ -31,9 +31,4 @@ func TestAllIsWellOnlyWhileEveryServiceIs(t *testing.T) {
 	if p.Headline != "All is well." {
 		t.Errorf("with nothing for the operator to do: %q", p.Headline)
 	}
-	for _, s := range p.Services {
-		if key := "ops.service." + string(s.Name); l.say(key) == key || l.say(key) == "" {
-			t.Errorf("%s has no name", s.Name)
-		}
-	}
 }

@@ -59,6 +59,7 @@ func operatorTexts(t *testing.T, texts map[string]string) (keys []string) {
 	for prefix, values := range map[string][]string{
 		"state": of("State"), "content": of("Content"), "service": of("Service"), "program": of("ProgramState"),
 		"setting": of("Setting"), "about": of("Setting"), "span": spans, "ago": spans,
+		"part": of("ServiceName"), "part-state": append(of("State"), string(admin.Off)),
 		"step": constants(t, ".", "procedureStep"), "disk": constants(t, "../../block/disk", "State")[1:],
 	} {
 		for _, value := range values {
