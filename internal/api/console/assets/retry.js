@@ -1,7 +1,7 @@
 // Notices that the server cannot be reached or is cut off, says so, and goes on when it is back.
 // Links and forms wait meanwhile. A form that got no answer may have arrived, so only the reader sends it again.
 
-/** @typedef {"up" | "cutOff" | "unreachable"} ServerState */
+/** @typedef {"up" | "cutOff" | "down"} ServerState */
 /** @typedef {{ go: () => void, needsMajority: boolean }} HeldAction */
 /** @typedef {{ name: string, value: string, checked: boolean }} SavedField */
 /** @typedef {{ page: string, form: number, person: string, at: number, failed?: boolean, fields: SavedField[] }} Draft */
@@ -46,7 +46,7 @@ const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 function ping() {
   return (pinging ??= fetch("/ping", { cache: "no-store", signal: AbortSignal.timeout(pingTimeoutMs) })
-    .then(({ ok, status }) => (ok ? "up" : status === 503 ? "cutOff" : "unreachable"), () => "unreachable")
+    .then(({ ok, status }) => (ok ? "up" : status === 503 ? "cutOff" : "down"), () => "down")
     .then((found) => {
       pinging = null;
       lastPing = Date.now();
@@ -107,12 +107,12 @@ function holdBack(event, action) {
 function expectAnswer(repeat) {
   clearTimeout(watchdog);
   watchdog = setTimeout(async () => {
-    if ((await ping()) !== "unreachable") return;
+    if ((await ping()) !== "down") return;
     window.stop();
     held = repeat;
     unanswered ||= !repeat;
     document.dispatchEvent(new Event("unanswered"));
-    await recover("unreachable");
+    await recover("down");
   }, answerExpectedMs);
 }
 
