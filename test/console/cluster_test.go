@@ -62,10 +62,16 @@ func newCluster(t *testing.T) *cluster {
 	c.grange("person", "create", "bob", "--password-file", file)
 	c.must(c.await(c.nodes[0], "status", "--check"))
 
-	door := httptest.NewTLSServer(&httputil.ReverseProxy{
+	proxy := &httputil.ReverseProxy{
 		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", "any-node" },
 		Transport: &http.Transport{DialContext: c.dial, MaxIdleConnsPerHost: 16},
-	})
+	}
+	door := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// Else net/http closes the request's body with the first byte of the response, and if the proxy has not yet seen
+		// the end of an upload, it breaks the response off.
+		_ = http.NewResponseController(w).EnableFullDuplex()
+		proxy.ServeHTTP(w, r)
+	}))
 	t.Cleanup(door.Close)
 	control := httptest.NewServer(http.HandlerFunc(c.control))
 	t.Cleanup(control.Close)
