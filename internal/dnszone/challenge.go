@@ -111,7 +111,16 @@ func (s *Service) AwaitChallenge(ctx context.Context, domain, value string) erro
 			servers = behind
 		}
 	}
+	if hosted && s.published.Load().isSigned(name) {
+		// Any earlier query may have left an NSEC record in the authority's resolver that denies the name (RFC 8198).
+		pause(ctx, (addressTTL+1)*time.Second)
+	}
 	return ctx.Err()
+}
+
+func (p *publication) isSigned(name string) bool {
+	z := p.state.enclosing(name)
+	return z != nil && z.signer != nil
 }
 
 func (s *Service) challengeServers(ctx context.Context, name string) (servers []netip.Addr, hosted bool, _ error) {

@@ -14,7 +14,9 @@ import (
 
 // TTLs, in seconds.
 const (
-	addressTTL    = 30 // also that of negative answers
+	// addressTTL is also that of negative answers. A dead site is noticed within 12 s and Java caches for 30 s more, so
+	// 15 s is what is left of a minute.
+	addressTTL    = 15
 	serverTTL     = 60 // of the name servers' addresses
 	delegationTTL = 3600
 	fixedTTL      = 300
