@@ -75,7 +75,7 @@ func (a *app) root() *cobra.Command {
 		a.webhookCommand(), a.alertCommand(), a.routeCommand(), a.mailCommand(),
 		a.workerCommand(),
 		a.nodeCommand(), a.layoutCommand(), a.diskCommand(), a.upgradeCommand(), a.recoverCommand(),
-		a.backupCommand(), a.restoreCommand(), a.setupCommand(), a.dnsCommand(),
+		a.backupCommand(), a.restoreCommand(), a.setupCommand(), a.dnsCommand(), a.reachCommand(),
 		a.inspectCommand(), a.benchCommand(), a.presignCommand(), a.versionCommand(),
 	)
 	a.complete(root)

@@ -66,7 +66,7 @@ func (a *app) dnsCheckCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "check", Short: "Tell which DNS records are missing or wrong, in a form to paste", Args: exactly(),
 		Long: "Check looks up the names that follow from the settings, the domains of sites and the hosts of routes, and " +
-			"compares where they\nlead with where the nodes are.",
+			"compares where they\nlead with the addresses that the other zones reach (see \"grange reach\").",
 	}
 	c.Flags().StringVar(&server, "server", "", "name server to ask, `HOST:PORT`, instead of the one of this machine")
 	c.Flags().StringArrayVar(&addresses, "address", nil,
@@ -77,13 +77,16 @@ func (a *app) dnsCheckCommand() *cobra.Command {
 			return err
 		}
 		if len(addresses) > 0 {
-			d.Addresses = addresses
+			d = admin.DNS{Names: d.Names, Services: d.Services, Addresses: addresses}
+			for i := range d.Names {
+				d.Names[i].Expected = nil
+			}
 		}
 		ours, err := parseAddresses(d.Addresses)
 		if err != nil {
 			return err
 		}
-		found := checkNames(ctx, resolverAt(server), d.Names, ours)
+		found := checkNames(ctx, resolverAt(server), d)
 		found.Advised = missingServices(ctx, resolverAt(server), d.Services)
 		if err := a.show(found, func(w io.Writer) { found.write(w, ours) }); err != nil {
 			return err
@@ -120,25 +123,45 @@ func resolverAt(server string) *net.Resolver {
 // lookupTimeout is how long a name server may take.
 const lookupTimeout = 10 * time.Second
 
-func checkNames(ctx context.Context, r *net.Resolver, names []admin.DNSName, ours []netip.Addr) *CheckedDNS {
+// expectedFor returns where a name should lead. A node of an older release tells one list for all names.
+func expectedFor(name admin.DNSName, d admin.DNS) []netip.Addr {
+	if name.Expected == nil {
+		name.Expected = d.Addresses
+	}
+	expected, _ := parseAddresses(name.Expected) // they come from the node, or were checked
+	return expected
+}
+
+func checkName(ctx context.Context, r *net.Resolver, name admin.DNSName, d admin.DNS) CheckedName {
+	measured, _ := parseAddresses(d.Measured) // they come from the node
+	unmeasured, _ := parseAddresses(d.Unmeasured)
+	right := slices.Concat(expectedFor(name, d), unmeasured)
+	found, problem := dnscheck.Check(ctx, r, name.Name, slices.Concat(right, measured))
+	checked := CheckedName{DNSName: name, Addresses: []string{}, Problem: string(problem)}
+	for _, ip := range found {
+		checked.Addresses = append(checked.Addresses, ip.String())
+		if problem == "" && slices.Contains(measured, ip) && !slices.Contains(right, ip) {
+			checked.Problem = string(dnscheck.NotReached)
+		}
+	}
+	return checked
+}
+
+func checkNames(ctx context.Context, r *net.Resolver, wanted admin.DNS) *CheckedDNS {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	d := &CheckedDNS{Names: make([]CheckedName, len(names)), Records: []string{}}
+	d := &CheckedDNS{Names: make([]CheckedName, len(wanted.Names)), Records: []string{}}
 	var together errgroup.Group
 	together.SetLimit(16)
-	for i, name := range names {
+	for i, name := range wanted.Names {
 		together.Go(func() error {
-			found, problem := dnscheck.Check(ctx, r, name.Name, ours)
-			d.Names[i] = CheckedName{DNSName: name, Addresses: []string{}, Problem: string(problem)}
-			for _, ip := range found {
-				d.Names[i].Addresses = append(d.Names[i].Addresses, ip.String())
-			}
+			d.Names[i] = checkName(ctx, r, name, wanted)
 			return nil
 		})
 	}
 	_ = together.Wait() // nobody fails
 	for _, n := range d.wrong() {
-		for _, ip := range ours {
+		for _, ip := range expectedFor(n.DNSName, wanted) {
 			if n.Problem == string(dnscheck.NoAnswer) {
 				continue
 			}
@@ -193,7 +216,7 @@ func (d *CheckedDNS) write(w io.Writer, ours []netip.Addr) {
 	}
 	switch {
 	case len(ours) == 0:
-		fmt.Fprintln(w, "\nThe nodes do not know where they are reached from outside: say --address, or compare by eye.")
+		fmt.Fprintln(w, "\nThe nodes know no address that is reached from outside: see \"grange reach\", or say --address.")
 	case len(d.Records) > 0:
 		fmt.Fprintln(w, "\nRecords to add where your domains are managed, in place of others of the same names:")
 		for _, r := range d.Records {

@@ -92,7 +92,8 @@ func TestNamesAreComparedWithWhereTheNodesAre(t *testing.T) {
 	for _, name := range []string{"*.sites.example", "www.example.org", "both.example.org", "new.example.org"} {
 		names = append(names, admin.DNSName{Name: name, For: "a test"})
 	}
-	d := checkNames(t.Context(), resolverAt(server), names, ours)
+	wanted := admin.DNS{Names: names, Addresses: []string{"192.0.2.1", "192.0.2.2"}}
+	d := checkNames(t.Context(), resolverAt(server), wanted)
 	want := []string{
 		"", "it leads elsewhere", "it leads elsewhere, too: some visitors find nothing", "there is no such name",
 	}

@@ -90,6 +90,7 @@ func writeStatus(w io.Writer, s admin.Status) {
 			fmt.Fprintf(w, "%s\t%s\n", name, s.Listeners[name])
 		}
 	}
+	writePublicAddresses(w, s.Public)
 	fmt.Fprintf(w, "memory\t%s of %s\n", size(s.Memory.Used), size(s.Memory.Limit))
 	leading := 0
 	for _, g := range s.Groups {

@@ -226,6 +226,17 @@ type Config struct {
 	// meanwhile still work for that. Writes are refused.
 	StaleReads bool `koanf:"cluster.stale_reads" name:"stale_reads"`
 
+	// PublicAddresses are the IP addresses at which the internet reaches this node, in place of those that it learns:
+	// for a single zone behind a router, or for a relay in front of the node. "none" keeps the node out of DNS.
+	PublicAddresses []string `koanf:"public.addresses"`
+	// PublicPorts are the outer ports of services that listen on another port or on loopback, such as "smtp=25" where the
+	// router forwards port 25 to 2525. Other zones probe these.
+	PublicPorts []string `koanf:"public.ports"`
+	// PublicStopDelay is how long a node that is asked to stop goes on serving after it has left the answers of the
+	// cluster's name servers, before StopTimeout begins. It applies only if another site takes over, and not to a restart
+	// by SIGUSR2.
+	PublicStopDelay time.Duration `koanf:"public.stop_delay"`
+
 	// Compression says whether content is compressed on disk: "auto" (zstd, where it pays) or "none".
 	Compression string `koanf:"storage.compression" name:"compression"`
 	// ReserveSpace is the free space, in bytes, that each disk keeps for deletes and metadata: writes of content are
@@ -310,6 +321,8 @@ func Default(getenv func(string) string, uid int) Config {
 		LogLevel:      "info",
 		LogFormat:     "text",
 		TraceRatio:    1,
+
+		PublicStopDelay: 20 * time.Second,
 
 		SMTPListen:          Off,
 		SubmissionListen:    Off,

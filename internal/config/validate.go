@@ -33,6 +33,7 @@ func (c *Config) validate() error {
 		c.validateDAV(),
 		c.validateRegion(),
 		c.validateProxies(),
+		c.validatePublic(),
 		c.validateSizes(),
 		c.validateTraces(),
 		oneOf("cluster.reads", c.Reads, "index", "lease"),

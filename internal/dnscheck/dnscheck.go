@@ -25,6 +25,8 @@ const (
 	NoAnswer  Problem = "the name server gives no answer"
 	Elsewhere Problem = "it leads elsewhere"
 	Mixed     Problem = "it leads elsewhere, too: some visitors find nothing"
+	// NotReached is not found by Check, which knows only whose an address is.
+	NotReached Problem = "it leads to a site that is not reached from outside"
 )
 
 // Check looks a name up, and compares where it leads with the addresses of the nodes, if any are known. One with a star

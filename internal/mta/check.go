@@ -313,7 +313,7 @@ func (l *checklist) addServers(ctx context.Context, exits map[string]*outbound.R
 		return len(homes) > 0, err
 	}, records...)
 	for _, ip := range homes {
-		l.addPort(netip.AddrPortFrom(ip, 25), false)
+		l.addInbound(ip)
 	}
 	for _, l.subject = range slices.Sorted(maps.Keys(exits)) {
 		var addresses []netip.Addr

@@ -86,8 +86,10 @@ type Options struct {
 	BlockLists []string
 	Scanners   []scan.Scanner
 	Ports      Ports
-	// Addresses are those of the nodes on the internet, as far as they are known.
+	// Addresses are those to which Host should lead, as far as they are known.
 	Addresses func(context.Context) []netip.Addr
+	// InboundPort says what other zones find at port 25 of an address. It may be nil.
+	InboundPort func(netip.Addr) PortVerdict
 	// Arrived is shown each message that a person has got and that is no junk, and whether its From is proven. If it
 	// fails, it is called again later. Default: nobody is.
 	Arrived func(ctx context.Context, personID string, c message.Content, vouched bool) error

@@ -6,8 +6,6 @@ import (
 	"crypto/x509"
 	"fmt"
 	"log/slog"
-	"net"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -29,7 +27,7 @@ func (n *node) openCertificates() error {
 		return nil
 	}
 	o.Email, o.Directory, o.Profile = n.c.ACMEEmail, n.c.ACMEDirectory, n.c.ACMEProfile
-	o.Addresses, o.Events, o.Logger = n.publicAddresses, n.certificateEvents(), n.log
+	o.Addresses, o.Events, o.Logger = n.memberAddresses, n.certificateEvents(), n.log
 	o.Zones = n.dns
 	if n.c.ACMECAFile != "" {
 		more, err := textfile.Read(n.c.ACMECAFile)
@@ -78,30 +76,6 @@ func (c *certificate) present() *tls.Certificate {
 	}
 	loaded, _ := c.get(nil)
 	return loaded
-}
-
-// publicAddresses are those at which this node and the others are reached from outside, as far as it is known.
-func (n *node) publicAddresses(ctx context.Context) (all []netip.Addr) {
-	known := append(n.meet.book.Own().Addresses, n.c.RPCPublicAddr)
-	for _, other := range n.members.State().Nodes {
-		known = append(known, n.meet.book.Addresses(other.ID)...)
-	}
-	for _, a := range known {
-		host, _, err := net.SplitHostPort(a)
-		if err != nil {
-			continue
-		}
-		found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host) // a number is its own answer
-		if err != nil {
-			continue
-		}
-		for _, ip := range found {
-			if ip = ip.Unmap(); ip.IsGlobalUnicast() && !ip.IsPrivate() && !slices.Contains(all, ip) {
-				all = append(all, ip)
-			}
-		}
-	}
-	return all
 }
 
 // certificateEvents makes metrics and logs of what happens with certificates.

@@ -46,15 +46,14 @@ func (n *node) dnsRecords(_ context.Context, origin string) ([]dns.RR, error) {
 	return n.dns.RecordsBelow(origin)
 }
 
-// dnsAddresses are the sites' addresses for each kind of name. The mail host needs HTTPS too: MTA-STS and the
-// autoconfiguration of mail clients are aliases of it.
+// dnsAddresses are the sites' addresses for each kind of name.
 func (n *node) dnsAddresses() dnszone.Addresses {
 	sites := n.reach.Snapshot()
 	senders := slices.Concat(slices.Collect(maps.Values(sites.ZoneAddresses("")))...)
 	slices.SortFunc(senders, netip.Addr.Compare)
 	at := dnszone.Addresses{
-		Web:     sites.Addresses("web", "web_tls"),
-		Mail:    sites.Addresses("smtp", "submission", "submission_tls", "imap", "imap_tls", "web_tls"),
+		Web:     sites.Addresses(webServices...),
+		Mail:    sites.Addresses(mailServices...),
 		Senders: slices.Compact(senders),
 	}
 	if sites.Offers("dns") {

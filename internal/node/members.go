@@ -39,7 +39,7 @@ func (n *node) membersWeb() console.Web {
 	if n.c.ConsoleDomain != "" && n.c.WebTLSListen == config.Off { // behind the same proxy as the pages
 		url = func(host string) string { return "https://" + host + "/" }
 	}
-	return console.Web{Sites: n.sites, URL: url, Addresses: n.publicAddresses, Resolver: net.DefaultResolver}
+	return console.Web{Sites: n.sites, URL: url, Addresses: n.reach.advised(webServices), Resolver: net.DefaultResolver}
 }
 
 // membersS3 is where the members' programs find S3: under its name if it has one, else at this node's port.

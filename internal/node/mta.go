@@ -29,7 +29,8 @@ func (n *node) openMTA(context.Context) error {
 			DNS: resolver.Resolver{Server: n.c.MailResolver}, Private: config.Networks(n.c.MailPrivateTargets),
 			Own: n.ownNetworks,
 		},
-		BlockLists: n.c.MailBlockLists, Ports: n.mailPorts(), Addresses: n.publicAddresses, Language: console.Language,
+		BlockLists: n.c.MailBlockLists, Ports: n.mailPorts(), Language: console.Language,
+		Addresses: n.reach.advised(mailServices), InboundPort: n.reach.smtpVerdict,
 		Traced: n.mailEvents(), IsJunk: n.junk.IsJunk,
 		Arrived: func(ctx context.Context, personID string, c message.Content, vouched bool) error {
 			return n.calendars.Arrived(ctx, personID, c, vouched)

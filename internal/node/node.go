@@ -253,7 +253,7 @@ func (n *node) start(ctx context.Context) error {
 		n.openRing, n.openDataDir, n.startTraces, n.openListeners, n.openMeta, n.applyRecovery, n.joinCluster, n.startGroups,
 		n.enterCluster, n.openBlocks,
 		n.startConfigCopy, n.takeRole, n.shareBlocks, n.buildStore, n.openMTA, n.openAlerts, n.startRepair,
-		n.readTrustedProxies, n.openDAV, n.openConsole, n.startWorkers,
+		n.reach.start, n.readTrustedProxies, n.openDAV, n.openConsole, n.startWorkers,
 		n.startRoutes, n.firstStart, n.startMTA,
 		n.openDNS, n.openWeb, n.openLDAP, n.listenDNS, n.serve,
 	} {
@@ -486,6 +486,7 @@ func (n *node) stopServing(ctx context.Context) error {
 	if errors.Is(context.Cause(ctx), ErrRestart) || errors.Is(context.Cause(n.ended), ErrRestart) {
 		state = handover.Reloading()
 	}
+	n.reach.withdraw(ctx, errors.Is(context.Cause(ctx), ErrRestart))
 	n.state.Store(&errStopping)
 	n.quit()
 	atMost := n.c.StopTimeout

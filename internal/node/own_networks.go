@@ -14,7 +14,7 @@ const sitePrefixBits = 56
 // ownNetworks are the public addresses and IPv6 prefixes of the cluster's sites. A router answers at its public address
 // with its own pages when it is asked from inside, and over IPv6 each device in a home has a public address.
 func (n *node) ownNetworks(ctx context.Context) (all []netip.Prefix) {
-	addresses := n.publicAddresses(ctx)
+	addresses := n.memberAddresses(ctx)
 	for _, name := range []string{n.c.ConsoleDomain, n.c.MailHost} { // a single node knows its router from these alone
 		if name != "" && name != "localhost" {
 			found, _ := resolver.Resolver{Server: n.c.MailResolver}.Addresses(ctx, name) // the others still count

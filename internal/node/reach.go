@@ -1,29 +1,180 @@
 package node
 
 import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
 	"net/netip"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
 
-	"grange/internal/address"
+	"grange/internal/api/admin"
+	"grange/internal/catalog"
+	"grange/internal/handover"
+	"grange/internal/id"
 	"grange/internal/reach"
 )
 
-// reachability knows at which public addresses the nodes are reached.
-type reachability struct{ n *node }
+// syncTimeout is how long a start or a stop waits for the other nodes to hear of it.
+const syncTimeout = time.Second
 
-// Snapshot returns what this node knows now. It does no I/O, and may be called once the cluster is known.
-func (r *reachability) Snapshot() (s reach.Snapshot) {
-	for _, member := range nodesByZone(r.n.members.State()) {
-		known := r.n.meet.book.Addresses(member.ID)
-		if member.ID == r.n.dir.node {
-			known = r.n.meet.book.Own().Addresses
-		}
-		view := reach.NodeView{ID: member.ID, Zone: member.Zone, Report: reach.Report{State: reach.Serving}}
-		for _, text := range known {
-			if at, err := netip.ParseAddrPort(text); err == nil && address.OfIP(at.Addr()) == address.Public {
-				view.Addresses = append(view.Addresses, reach.AddressReport{IP: at.Addr(), Source: reach.FromRPC})
-			}
-		}
-		s.Nodes = append(s.Nodes, view)
+// reachability knows at which public addresses the nodes are reached. It connects package reach to the node.
+type reachability struct {
+	n         *node
+	responder reach.Responder
+	monitor   atomic.Pointer[reach.Monitor]
+	// candidates are this node's addresses by its settings and interfaces.
+	candidates atomic.Pointer[[]reach.Candidate]
+	named      []netip.Addr // what the host of cluster.public_addr last resolved to
+	resolved   time.Time
+}
+
+// Snapshot returns what this node knows now. It does no I/O, and is empty until the cluster is known.
+func (r *reachability) Snapshot() reach.Snapshot {
+	if m := r.monitor.Load(); m != nil {
+		return m.Snapshot()
 	}
-	return s
+	return reach.Snapshot{}
+}
+
+// start begins to exchange reports with the other nodes.
+func (r *reachability) start(ctx context.Context) error {
+	n := r.n
+	r.scanAddresses(ctx)
+	offers := r.offers()
+	o := reach.Options{
+		Self: n.dir.node, Key: n.cluster.ID, Direct: n.rpc.node.Load(), Relayed: n.rpc,
+		Members: r.members, Remembered: r.readReports(ctx),
+		Local: func() reach.Local { return r.local(offers) }, Changed: r.logChanges,
+	}
+	if !boundAddress(n.rpc.listener).Addr().IsLoopback() { // such a node has no peers on the internet
+		o.Dial = new(net.Dialer).DialContext
+	}
+	m := reach.New(o)
+	r.monitor.Store(m)
+	r.responder.Enable(o.Key, o.Self)
+	n.rpc.methods.Handle(m.Handlers())
+	n.metrics.registry.MustRegister(reachCollector{r})
+	if slices.ContainsFunc(offers, func(o reach.Offer) bool { return o.Service == "dns" }) {
+		ctx, cancel := context.WithTimeout(ctx, syncTimeout) // the first answers should have the other zones
+		defer cancel()
+		m.Sync(ctx)
+	}
+	n.run("reachability", m.Run)
+	n.run("own public addresses", r.watchAddresses)
+	return nil
+}
+
+// connected says that a member has connected anew.
+func (r *reachability) connected(other id.Node) {
+	if m := r.monitor.Load(); m != nil {
+		m.Connected(other)
+	}
+}
+
+func (r *reachability) local(offers []reach.Offer) reach.Local {
+	return reach.Local{
+		State: r.state(), Candidates: *r.candidates.Load(), Learns: len(r.n.c.PublicAddresses) == 0,
+		Dialled: r.n.meet.dialledAt(), Offers: offers,
+	}
+}
+
+// state says whether clients should be sent to this node.
+func (r *reachability) state() reach.NodeState {
+	switch why, _ := r.n.ready(); {
+	case errors.Is(why, errStarting):
+		return reach.Starting
+	case errors.Is(why, errStopping):
+		return reach.Stopping
+	case why != nil || r.n.quorum.CutOff():
+		return reach.Unhealthy
+	}
+	isSelf := func(l admin.Leaving) bool { return l.Node == r.n.dir.node.String() }
+	if slices.ContainsFunc(leaving(r.n.members.State()), isSelf) {
+		return reach.Draining
+	}
+	return reach.Serving
+}
+
+func (r *reachability) members() (all []reach.Member) {
+	s := r.n.members.State()
+	for _, node := range nodesByZone(s) {
+		if s.Expelled(node.ID) {
+			continue
+		}
+		m := reach.Member{ID: node.ID, Zone: presentOrProposedZone(node), Connected: r.n.rpc.Up(node.ID)}
+		if m.Connected {
+			m.From = r.n.meet.sourceOf(node.ID)
+		}
+		m.Addresses = numericHosts(r.n.meet.book.Addresses(node.ID))
+		all = append(all, m)
+	}
+	return all
+}
+
+// presentOrProposedZone gives a zone to a node that has joined but is not in the layout yet.
+func presentOrProposedZone(n catalog.Node) string {
+	if n.Proposed != nil && n.Zone == "" {
+		return n.Proposed.Zone
+	}
+	return n.Zone
+}
+
+// numericHosts returns the IP addresses among host:port pairs.
+func numericHosts(addresses []string) (all []netip.Addr) {
+	for _, text := range addresses {
+		if at, err := netip.ParseAddrPort(text); err == nil && !slices.Contains(all, at.Addr().Unmap()) {
+			all = append(all, at.Addr().Unmap())
+		}
+	}
+	return all
+}
+
+// sourceOf is the address from which a node's connections come.
+func (m *meetings) sourceOf(other id.Node) netip.Addr {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.mu.from[other].Unmap()
+}
+
+// dialledAt returns the IP addresses at which nodes of other zones connect to this one.
+func (m *meetings) dialledAt() []netip.Addr {
+	nodes := m.n.members.State().Nodes
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var dialled []string
+	for other, seen := range m.mu.seen {
+		if nodes[other].Zone != nodes[m.n.dir.node].Zone {
+			dialled = append(dialled, seen.Dials)
+		}
+	}
+	return numericHosts(dialled)
+}
+
+// withdraw takes this node out of the answers of all name servers. If that moves clients elsewhere, it then waits for
+// public.stop_delay, while they are still served here. A restart keeps the sockets open and does not wait.
+func (r *reachability) withdraw(ctx context.Context, restart bool) {
+	n, before := r.n, r.Snapshot()
+	if len(before.Node(n.dir.node).Addresses) == 0 {
+		return
+	}
+	telling, cancel := context.WithTimeout(context.WithoutCancel(ctx), syncTimeout)
+	defer cancel()
+	r.monitor.Load().Withdraw(telling)
+	delay := n.c.PublicStopDelay
+	if restart || delay == 0 || n.ended.Err() != nil || !before.CanReplace(n.dir.node, "dns") {
+		return
+	}
+	n.log.LogAttrs(ctx, slog.LevelInfo, "node has left DNS, and serves until cached answers have expired",
+		slog.Duration("stop_delay", delay))
+	needed := delay + n.c.StopTimeout + 10*time.Second
+	if err := handover.Notify("EXTEND_TIMEOUT_USEC=" + strconv.FormatInt(needed.Microseconds(), 10)); err != nil {
+		n.log.LogAttrs(ctx, slog.LevelWarn, "systemd could not be asked for more time to stop", slog.Any("error", err))
+	}
+	waiting, cancel := context.WithTimeout(n.ended, delay)
+	defer cancel()
+	<-waiting.Done()
 }

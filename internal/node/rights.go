@@ -9,6 +9,7 @@ import (
 	"grange/internal/catalog"
 	"grange/internal/id"
 	"grange/internal/index"
+	"grange/internal/reach"
 )
 
 // deciders are the calls that only nodes may make which store blocks or vote; see cluster.State.Decides and "Who can
@@ -22,6 +23,8 @@ var deciders = map[string]bool{
 	methodAlerts:        true,
 	methodRestart:       true,
 	methodShortage:      true,
+
+	reach.MethodRelayedHeartbeat: true, // a gateway could report for others
 }
 
 // errOnlyServes reports a call that a gateway may not make.

@@ -15,6 +15,7 @@ import (
 	"grange/internal/catalog/catalogpb"
 	"grange/internal/id"
 	"grange/internal/raftgroup/grouppb"
+	"grange/internal/reach"
 	"grange/internal/transport"
 	tlsnet "grange/internal/transport/tls"
 )
@@ -154,7 +155,7 @@ func TestAGatewayServesClientsAndChangesNothingOfTheCluster(t *testing.T) {
 	}}); err != nil {
 		t.Errorf("it tells where it is: %v", err)
 	}
-	for _, method := range []string{remote.MethodDelete, methodPrepare, methodGo} {
+	for _, method := range []string{remote.MethodDelete, methodPrepare, methodGo, reach.MethodRelayedHeartbeat} {
 		if _, err := i.Call(t.Context(), i.to, method, nil); err == nil ||
 			!strings.Contains(err.Error(), "only nodes that store") {
 			t.Errorf("a modified gateway calls %s: got %v", method, err)

@@ -289,6 +289,7 @@ func (n *node) rpcEvents() tlsnet.Events {
 			n.membership.met(other, nil)
 			n.peerReturned(other)
 			n.meet.up(other)
+			n.reach.connected(other)
 		},
 		Down: func(other id.Node, err error) {
 			n.meet.down(other)

@@ -90,6 +90,7 @@ func (n *node) openServices(ctx context.Context) error {
 			return err
 		}
 		f.quorum = n.quorum
+		f.listener = n.reach.responder.Listener(s.name, f.listener)
 		n.frontends = append(n.frontends, f)
 		n.later(f.close)
 	}

@@ -33,7 +33,7 @@ func (n *node) openAdminAPI() {
 		Catalog: n.catalog, Store: n.store, Workers: n.workers, Cluster: clusterAPI{n}, Backups: n.backups, Status: n.status,
 		People: n.people, LoginClients: n.people, PeopleURL: n.consoleURL, Alerts: n.alerts, Mail: n.mta,
 		Sites: n.sites, Objects: n.store, SiteURL: n.siteURL, DNSNames: n.dnsNames, DNSServices: n.dnsServices,
-		PublicAddresses: n.publicAddresses, Affairs: n.affairs, Zones: n.dns,
+		AddAddresses: n.reach.addAdvice, Reachability: n.reach.describe, Affairs: n.affairs, Zones: n.dns,
 		Ready: n.ready, Names: n.names.current, DrainDisk: n.drainDisk,
 		AskPrograms: n.askPrograms, OwnHost: n.ownHost, Hostnames: n.hostnames(),
 		History: n.gatherHistory, WorkersAt: n.workersAt, Certificates: n.listCertificates,

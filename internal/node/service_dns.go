@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/netip"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -22,6 +23,7 @@ func (n *node) dnsService() service {
 			n.metrics.registry.MustRegister(queries)
 			return nameserver.New(n.dnsSocket, nameserver.Options{
 				Zones: n.dns, Answered: func(transport, outcome string) { queries.WithLabelValues(transport, outcome).Inc() },
+				Intercept: func(packet []byte, client netip.Addr) []byte { return n.reach.responder.Answer("dns", packet, client) },
 			})
 		},
 	}

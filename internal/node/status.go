@@ -19,7 +19,7 @@ func (n *node) status(ctx context.Context) admin.Status {
 		Region: n.c.Region, DataDir: n.dir.path,
 		Listeners: admin.Listeners{"rpc": *n.rpc.address.Load()},
 		Memory:    admin.Memory{Limit: n.limit, Used: memoryUsed()},
-		Groups:    n.groupStatus(), Disks: n.diskStatus(),
+		Groups:    n.groupStatus(), Disks: n.diskStatus(), Public: new(n.reach.describe(ctx, false)),
 	}
 	for _, service := range n.services() {
 		s.Listeners[service.name] = service.address // "off", unless it has a frontend

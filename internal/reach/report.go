@@ -2,6 +2,7 @@ package reach
 
 import (
 	"net/netip"
+	"regexp"
 	"slices"
 )
 
@@ -62,6 +63,16 @@ type PortReport struct {
 // Outcome is the result of one probe.
 type Outcome string
 
+// The outcomes. The words are sent between nodes and appear in the admin API.
+const (
+	Answered  Outcome = "answered"   // the node and service that were meant answered
+	Misrouted Outcome = "other-node" // the same service of another node of the cluster answered
+	Foreign   Outcome = "foreign"    // something else answered, such as the router's own pages
+	Refused   Outcome = "refused"
+	TimedOut  Outcome = "timeout"
+	Unable    Outcome = "unable" // the prober's own uplink may be at fault
+)
+
 // AddressReport is one public address of a node.
 type AddressReport struct {
 	IP     netip.Addr `json:"ip"`
@@ -72,6 +83,11 @@ type AddressReport struct {
 	Ports     []PortReport `json:"ports,omitempty"`
 }
 
+// owned tells whether the address is known to lead to the node's site, by experience or by the operator's word.
+func (a *AddressReport) owned() bool {
+	return a.Confirmed || a.Source == FromSetting || a.Source == FromRPC
+}
+
 func (a *AddressReport) has(state PortState) bool {
 	return slices.ContainsFunc(a.Ports, func(p PortReport) bool { return p.State == state })
 }
@@ -80,4 +96,46 @@ func (a *AddressReport) has(state PortState) bool {
 type Report struct {
 	State     NodeState       `json:"state"`
 	Addresses []AddressReport `json:"addresses,omitempty"`
+}
+
+// Bounds on a report, which also bound the probes that a member can ask for.
+const (
+	MaxAddresses = 8
+	maxPorts     = 24
+)
+
+// valid tells whether a report from another node is within the bounds and has only public addresses.
+func (r *Report) valid() bool {
+	words := []string{string(r.State)}
+	for _, a := range r.Addresses {
+		if !Public(a.IP) || a.IP.Zone() != "" || len(a.Ports) > maxPorts {
+			return false
+		}
+		words = append(words, string(a.Source))
+		for _, p := range a.Ports {
+			words = append(words, p.Service, string(p.State), string(p.Cause))
+		}
+	}
+	return r.State != "" && len(r.Addresses) <= MaxAddresses &&
+		!slices.ContainsFunc(words, func(w string) bool { return !reportWord.MatchString(w) })
+}
+
+// reportWord admits the words of later releases, but nothing that could harm an operator's terminal.
+var reportWord = regexp.MustCompile(`^[a-z0-9_-]{0,24}$`)
+
+// Target is one port at one address.
+type Target struct {
+	Listener
+
+	IP netip.Addr `json:"ip"`
+}
+
+// find returns the address of a target that the report lists, or nil.
+func (r *Report) find(t Target) *AddressReport {
+	for i, a := range r.Addresses {
+		if a.IP == t.IP && slices.ContainsFunc(a.Ports, func(p PortReport) bool { return p.Listener == t.Listener }) {
+			return &r.Addresses[i]
+		}
+	}
+	return nil
 }

@@ -35,7 +35,7 @@ const (
 
 // gradeOf judges a port in the given state at an address.
 func gradeOf(a *AddressReport, state PortState) grade {
-	owned := a.Confirmed || a.Source == FromSetting || a.Source == FromRPC
+	owned := a.owned()
 	switch {
 	case state == Reached, state == Unverified && a.has(Reached): // many uplinks block outgoing port 25
 		return gradeVerified
@@ -99,7 +99,7 @@ var tiers = []tier{
 func (s Snapshot) Addresses(services ...string) []netip.Addr {
 	needed := slices.DeleteFunc(slices.Clone(services), func(service string) bool { return !s.Offers(service) })
 	if len(needed) == 0 {
-		needed = []string{""}
+		return s.behindProxies()
 	}
 	for _, t := range tiers {
 		if found := s.best(t, needed); len(found) > 0 {
@@ -107,6 +107,22 @@ func (s Snapshot) Addresses(services ...string) []netip.Addr {
 		}
 	}
 	return nil
+}
+
+// behindProxies is for services that other programs offer, such as a reverse proxy, whose ports are not probed: each
+// zone that works contributes its likeliest addresses.
+func (s Snapshot) behindProxies() (all []netip.Addr) {
+	for _, admits := range []func(*NodeView) bool{inState(Serving), inState(Recovering), lastServing, anyNode} {
+		working := Snapshot{slices.DeleteFunc(slices.Clone(s.Nodes), func(n NodeView) bool { return !admits(&n) })}
+		for _, addresses := range working.ZoneAddresses("") {
+			all = append(all, addresses...)
+		}
+		if len(all) > 0 {
+			break
+		}
+	}
+	slices.SortFunc(all, netip.Addr.Compare)
+	return slices.Compact(all)
 }
 
 // best returns the addresses at which a tier has the most of the services. Nodes behind one router add up.
@@ -154,6 +170,9 @@ func (s Snapshot) ZoneAddresses(service string) map[string][]netip.Addr {
 	if !s.Offers(service) {
 		service = ""
 	}
+	if len(s.matching(tier{anyNode, gradeVerified}, service)) > 0 {
+		s = s.ownedOnly()
+	}
 	zones := map[string][]netip.Addr{}
 	for _, n := range s.Nodes {
 		inZone := func(other *NodeView) bool { return other.Zone == n.Zone }
@@ -170,6 +189,15 @@ func (s Snapshot) ZoneAddresses(service string) map[string][]netip.Addr {
 	return zones
 }
 
+// ownedOnly leaves out the addresses through which nothing has ever arrived, unless the operator named them.
+func (s Snapshot) ownedOnly() Snapshot {
+	nodes := slices.Clone(s.Nodes)
+	for i, n := range nodes {
+		nodes[i].Addresses = slices.DeleteFunc(slices.Clone(n.Addresses), func(a AddressReport) bool { return !a.owned() })
+	}
+	return Snapshot{nodes}
+}
+
 // Known returns, sorted, every public address of every node, including those that must not be published.
 func (s Snapshot) Known() (all []netip.Addr) {
 	for _, n := range s.Nodes {
@@ -179,4 +207,47 @@ func (s Snapshot) Known() (all []netip.Addr) {
 	}
 	slices.SortFunc(all, netip.Addr.Compare)
 	return slices.Compact(all)
+}
+
+// Node returns the view of a node; its State is empty if the node is no member.
+func (s Snapshot) Node(node id.Node) NodeView {
+	if i := slices.IndexFunc(s.Nodes, func(n NodeView) bool { return n.ID == node }); i >= 0 {
+		return s.Nodes[i]
+	}
+	return NodeView{}
+}
+
+// CanReplace tells whether clients would move if a node left the answers: it is serving at a reached port, and so is a
+// service of another node at another address.
+func (s Snapshot) CanReplace(node id.Node, service string) bool {
+	isNode := func(n *NodeView) bool { return n.ID == node && n.State == Serving }
+	isOther := func(n *NodeView) bool { return n.ID != node && n.State == Serving }
+	own := s.matching(tier{isNode, gradeVerified}, "")
+	others := s.matching(tier{isOther, gradeVerified}, service)
+	return len(own) > 0 && slices.ContainsFunc(others, func(ip netip.Addr) bool { return !slices.Contains(own, ip) })
+}
+
+// PortState returns the state of a service at an address, over all nodes behind it. A silent node counts
+// as not reached. The result is empty if no node offers the service there.
+func (s Snapshot) PortState(service string, ip netip.Addr) PortState {
+	found := map[PortState]bool{}
+	for _, n := range s.Nodes {
+		for _, a := range n.Addresses {
+			for _, p := range a.Ports {
+				switch {
+				case a.IP != ip || p.Service != service:
+				case n.State == Silent, p.State == Unverified && gradeOf(&a, p.State) < gradeAssumed:
+					found[Unreached] = true
+				default:
+					found[p.State] = true
+				}
+			}
+		}
+	}
+	for _, state := range []PortState{Reached, Unverified, Unreached, OtherNode, Pending} {
+		if found[state] {
+			return state
+		}
+	}
+	return ""
 }

@@ -10,8 +10,12 @@ import (
 // DNS is what the domain name system should say about this cluster.
 type DNS struct {
 	Names []DNSName `json:"names"`
-	// Addresses are those at which the nodes are reached from outside, as far as they know.
+	// Addresses are those at which the nodes' web services are reached from outside, as far as they know.
 	Addresses []string `json:"addresses"`
+	// Measured are all public addresses of the nodes that report them, reached or not.
+	Measured []string `json:"measured,omitempty"`
+	// Unmeasured are the public addresses of the other nodes, such as those of an older release.
+	Unmeasured []string `json:"unmeasured,omitempty"`
 	// Services let devices find calendars and contacts by a mail address.
 	Services []DNSService `json:"services,omitempty"`
 }
@@ -28,21 +32,20 @@ type DNSService struct {
 type DNSName struct {
 	Name string `json:"name"` // may begin with "*."
 	For  string `json:"for"`  // what is found there
+	// Expected are the addresses at which the services of this name are reached from outside.
+	Expected []string `json:"expected,omitempty"`
 }
 
 // dns tells which names should lead here: those of the settings, of sites and of routes.
 func (s *Server) dns(r *http.Request) (any, error) {
-	d := DNS{Names: s.o.DNSNames(), Addresses: []string{}}
-	for _, a := range s.o.PublicAddresses(r.Context()) {
-		d.Addresses = append(d.Addresses, a.String())
-	}
+	d := DNS{Names: s.o.DNSNames()}
 	sites, err := s.o.Sites.All(r.Context(), nil)
 	if err != nil {
 		return nil, err
 	}
 	for _, one := range sites {
 		for _, domain := range one.Domains {
-			d.Names = append(d.Names, DNSName{domain, "the site " + one.Bucket.Name})
+			d.Names = append(d.Names, DNSName{Name: domain, For: "the site " + one.Bucket.Name})
 		}
 	}
 	v, err := s.o.Catalog.Read(r.Context())
@@ -54,7 +57,7 @@ func (s *Server) dns(r *http.Request) (any, error) {
 		return nil, err
 	}
 	for _, one := range routes {
-		d.Names = append(d.Names, DNSName{one.Host, "another program"})
+		d.Names = append(d.Names, DNSName{Name: one.Host, For: "another program"})
 	}
 	if s.o.DNSServices != nil {
 		if d.Services, err = s.o.DNSServices(r.Context()); err != nil {
@@ -62,6 +65,7 @@ func (s *Server) dns(r *http.Request) (any, error) {
 		}
 	}
 	slices.SortStableFunc(d.Names, func(a, b DNSName) int { return strings.Compare(a.Name, b.Name) })
+	s.o.AddAddresses(&d)
 	return d, nil
 }
 

@@ -425,6 +425,18 @@ func (s *Server) routes() []route {
 			s.dns, nil,
 		},
 		{
+			"GET", "/v1/reachability", access.AdminReadCluster,
+			"Tell at which public addresses and ports the other zones reach each node.", nil, nil,
+			Reachability{},
+			s.reachability, nil,
+		},
+		{
+			"POST", "/v1/reachability/check", access.AdminReadCluster,
+			"Probe all public ports from the other zones now, and tell the result.", nil, nil,
+			Reachability{},
+			s.checkReachability, nil,
+		},
+		{
 			"GET", "/v1/webhooks", access.AdminReadSettings, "List the webhooks that buckets can have told of events.", nil, nil,
 			WebhookList{},
 			s.listWebhooks, nil,

@@ -10,7 +10,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"net/netip"
 	"runtime/debug"
 	"strings"
 	"time"
@@ -94,12 +93,14 @@ type Options struct {
 	PeopleURL func() string
 	// Objects lists the files of sites.
 	Objects Objects
-	// DNSNames are the names that should lead to nodes by the settings, and PublicAddresses where these are reached from
-	// outside.
+	// DNSNames are the names that should lead to nodes by the settings.
 	DNSNames func() []DNSName
 	// DNSServices are the SRV records that follow from the settings. Default: none.
-	DNSServices     func(context.Context) ([]DNSService, error)
-	PublicAddresses func(ctx context.Context) []netip.Addr
+	DNSServices func(context.Context) ([]DNSService, error)
+	// AddAddresses fills in where the names should lead.
+	AddAddresses func(*DNS)
+	// Reachability tells where the nodes are reached from outside; with probe, after all ports were probed anew.
+	Reachability func(ctx context.Context, probe bool) Reachability
 	// SiteURL is where visitors find a site by a host name; empty: this node shows none.
 	SiteURL func(host string) string
 	// DrainDisk lets a disk of the node, named by its id or path, give its blocks to the others and take no more, or ends

@@ -30,6 +30,8 @@ type Status struct {
 	Drill *backup.LastDrill `json:"drill,omitempty"`
 	// Whole is how the cluster is that the node is a member of; absent while the node is alone in it.
 	Whole *ClusterStatus `json:"whole,omitempty"`
+	// Public is where the nodes are reached from the internet.
+	Public *Reachability `json:"public,omitempty"`
 	// Upgrade is there while nodes run different programs, or can still go back to an older one.
 	Upgrade *Upgrade `json:"upgrade,omitempty"`
 	// Spaces are how full the nodes are that store blocks, as far as they could be asked; Space sums them up.

@@ -61,6 +61,7 @@ func operatorTexts(t *testing.T, texts map[string]string) (keys []string) {
 		"setting": of("Setting"), "about": of("Setting"), "span": spans, "ago": spans,
 		"part": of("ServiceName"), "part-state": append(of("State"), string(admin.Off)),
 		"step": constants(t, ".", "procedureStep"), "disk": constants(t, "../../block/disk", "State")[1:],
+		"public.port": constants(t, "../../reach", "PortState"), "public.node": constants(t, "../../reach", "NodeState")[1:],
 	} {
 		for _, value := range values {
 			keys = append(keys, "ops."+prefix+"."+value)

@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -34,6 +35,8 @@ type Options struct {
 	Zones Zones
 	// Answered is called for each query with "udp" or "tcp", and the name of the response code, "LIMITED" or "TRANSFER".
 	Answered func(transport, outcome string)
+	// Intercept returns the response to a UDP packet that is no DNS query, or nil for all others. It may be nil.
+	Intercept func(packet []byte, client netip.Addr) []byte
 }
 
 // Server answers on one TCP listener and one UDP socket.
@@ -101,6 +104,12 @@ func (s *Server) serveUDP() {
 
 func (s *Server) answerUDP(packet []byte, session *dns.SessionUDP) {
 	client := session.RemoteAddr().(*net.UDPAddr).AddrPort()
+	if s.o.Intercept != nil {
+		if response := s.o.Intercept(packet, client.Addr()); response != nil {
+			_, _ = dns.WriteToSessionUDP(s.udp, response, session) // the client asks again
+			return
+		}
+	}
 	x := s.respond(packet, false)
 	if x == nil || isReflectionPort(client.Port()) {
 		return
