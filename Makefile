@@ -1,6 +1,6 @@
 # Every target is one line of Go tooling; tools are pinned in tools/go.mod, away from the product's dependencies.
 .DEFAULT_GOAL := help
-.PHONY: help toolchain run cluster build quick test fresh-debian cluster-test geo soak-node
+.PHONY: help toolchain run cluster build quick test fresh-debian cluster-test geo internet soak-node
 .PHONY: release conform accept picture race fuzz sim sim-long soak lint generate verify-generate bench clean
 
 # scripts/install-go puts a Go there if the machine has none that is new enough.
@@ -77,6 +77,9 @@ soak: ## Break a cluster in three towns for SOAK, and check that it stays linear
 geo: ## Measure the latency of each operation between five towns (needs root)
 	scripts/cluster-test.sh --geo
 	scripts/cluster-test.sh --geo -run Latency -cluster.reads lease
+
+internet: ## Cut sites off in a small internet, and measure what visitors see (needs root)
+	scripts/cluster-test.sh --internet
 
 soak-node: build ## Load one node for DURATION with everything at once, and check that it stays well
 	tools/soak.sh bin/grange $(DURATION)

@@ -6,6 +6,7 @@
 #   scripts/cluster-test.sh --full        every number as large as promised
 #   scripts/cluster-test.sh --soak 30m    try the linearizability for as long as asked
 #   scripts/cluster-test.sh --geo         measure latency and throughput between towns
+#   scripts/cluster-test.sh --internet    measure what visitors see when a site is cut off or changes its address
 #
 # Further arguments go to go test, for example: scripts/cluster-test.sh -run Single -cluster.seed 7
 set -eu
@@ -28,6 +29,11 @@ case "${1:-}" in
 --geo)
 	form="-cluster.geo -run=Between -v"
 	timeout=30m
+	shift
+	;;
+--internet)
+	form="-cluster.internet -run=MeasureOutages -v"
+	timeout=60m
 	shift
 	;;
 esac

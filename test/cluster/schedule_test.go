@@ -48,6 +48,9 @@ func leaveOutOtherForms() error {
 	if !*full {
 		others = append(others, "TestAnAssociationLogsInWithinTheMemoryThatIsSet", "TestLeadershipFollowsTheTraffic")
 	}
+	if !*measureInternet {
+		others = append(others, "TestMeasureOutagesFromTheInternet")
+	}
 	if !*geo && !*full {
 		others = append(others, "TestUplinkBetweenTownsIsUsed")
 	}

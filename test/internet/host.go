@@ -27,6 +27,8 @@ type Host struct {
 	Address netip.Addr
 	// Address6 is its stable IPv6 address, if it has one.
 	Address6 netip.Addr
+	// Env is added to the environment of its programs.
+	Env []string
 
 	w         *World
 	namespace *os.File // the namespace has no name, so it cannot outlive the test's process
@@ -120,6 +122,7 @@ func (h *Host) Command(ctx context.Context, name string, args ...string) *exec.C
 		"PATH=" + os.Getenv("PATH"), "HOME=" + h.Dir, "LC_ALL=C.UTF-8",
 		"SSL_CERT_FILE=" + h.w.TrustFile(), "CURL_CA_BUNDLE=" + h.w.TrustFile(),
 	}
+	cmd.Env = append(cmd.Env, h.Env...)
 	return cmd
 }
 

@@ -21,6 +21,7 @@ const (
 
 const (
 	waitTimeout  = 3 * time.Minute
+	notableWait  = 5 * time.Second
 	pollInterval = 200 * time.Millisecond
 )
 
@@ -116,11 +117,16 @@ func (w *World) Await(what string, check func() error) time.Duration {
 	began := time.Now()
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
+	var failure error
 	for {
 		err := check()
 		if err == nil {
+			if took := time.Since(began); took > notableWait {
+				w.t.Logf("waited %.0f s until %s; the last failure: %.150q", took.Seconds(), what, fmt.Sprint(failure))
+			}
 			return time.Since(began)
 		}
+		failure = err
 		if time.Since(began) > waitTimeout {
 			w.t.Fatalf("waited in vain until %s: %v", what, err)
 		}
