@@ -19,7 +19,8 @@ import (
 
 func (a *app) dnsCommand() *cobra.Command {
 	return a.onNode(group("dns", "Look after the names that lead to the nodes", a.dnsCheckCommand(),
-		a.dnsCertificatesCommand(), a.dnsZoneCommand(), a.dnsRecordCommand(), a.dnsSecondaryCommand()))
+		a.dnsCertificatesCommand(), a.dnsZoneCommand(), a.dnsRecordCommand(), a.dnsSecondaryCommand(),
+		a.dnsProviderCommand()))
 }
 
 func (a *app) dnsCertificatesCommand() *cobra.Command {

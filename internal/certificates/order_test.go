@@ -10,13 +10,13 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"grange/internal/dnsprovider/backend"
 )
 
 var site = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("a page")) })
@@ -273,10 +273,8 @@ func (w *world) look(t *testing.T, nodes []*testNode) {
 // One certificate serves all names below a domain whose DNS the nodes may change.
 func TestOneCertificateForManyNames(t *testing.T) {
 	w := newWorld(t)
-	file := filepath.Join(t.TempDir(), "key")
-	must(t, os.WriteFile(file, fmt.Appendf(nil, "key \"grange\" {\n\talgorithm hmac-sha256;\n\tsecret \"%s\";\n};\n",
-		nameserverKey), 0o600))
-	server, err := NewNameserver(w.dns.address, file)
+	key := fmt.Sprintf("key \"grange\" {\n\talgorithm hmac-sha256;\n\tsecret \"%s\";\n};\n", nameserverKey)
+	server, err := backend.NewUpdateServer(w.dns.address, key)
 	must(t, err)
 	b := w.start(t, 1, func(o *Options) { o.Wildcards, o.DNS = []string{"star.test"}, server })
 	w.serve(t, b, site)

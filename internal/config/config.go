@@ -236,6 +236,14 @@ type Config struct {
 	// cluster's name servers, before StopTimeout begins. It applies only if another site takes over, and not to a restart
 	// by SIGUSR2.
 	PublicStopDelay time.Duration `koanf:"public.stop_delay"`
+	// PortMapping asks the router to forward the public ports and the cluster port to this machine: "off", "auto", "pcp",
+	// "nat-pmp" or "upnp".
+	PortMapping string `koanf:"public.port_mapping" name:"port_mapping"`
+	// Router is the IPv4 address of the router for PortMapping. The default is the default gateway.
+	Router string `koanf:"public.router"`
+	// ProxyProtocolFrom are the addresses or networks of relays that begin each connection with a PROXY protocol header.
+	// Their connections without one are closed. Each of them can pose as any client.
+	ProxyProtocolFrom []string `koanf:"public.proxy_protocol_from" name:"proxy_protocol_from"`
 
 	// Compression says whether content is compressed on disk: "auto" (zstd, where it pays) or "none".
 	Compression string `koanf:"storage.compression" name:"compression"`
@@ -333,6 +341,8 @@ func Default(getenv func(string) string, uid int) Config {
 		ManageSieveListen:   Off,
 		MailHost:            "localhost",
 		MailMessageSize:     80 << 20,
+
+		PortMapping: Off,
 	}
 }
 

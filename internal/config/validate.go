@@ -33,6 +33,7 @@ func (c *Config) validate() error {
 		c.validateDAV(),
 		c.validateRegion(),
 		c.validateProxies(),
+		c.validateRouter(),
 		c.validatePublic(),
 		c.validateSizes(),
 		c.validateTraces(),

@@ -42,7 +42,7 @@ func (n *node) openCertificates() error {
 		}
 	}
 	if o.Wildcards = n.c.ACMEWildcards; len(o.Wildcards) > 0 {
-		server, err := certificates.NewNameserver(n.c.ACMENameserver, n.c.ACMENameserverKeyFile)
+		server, err := readUpdateServer(n.c.ACMENameserver, n.c.ACMENameserverKeyFile)
 		if err != nil {
 			return fmt.Errorf("read acme.nameserver_key_file: %w", err)
 		}

@@ -24,11 +24,12 @@ import (
 
 // openDNS starts to compute the zones. Every node does, since any may lead the cluster or order a certificate.
 func (n *node) openDNS(ctx context.Context) error {
+	n.providers = n.newDNSProviders()
 	n.dns = dnszone.New(dnszone.Options{
 		Catalog: n.catalog, People: n.people, Node: n.dir.node.String(), Profile: n.dnsProfile(),
 		Serves: n.c.DNSListen != config.Off, Addresses: n.dnsAddresses, MailRecords: n.mta.DNSRecords,
 		Gateway:    n.c.Gateway,
-		AtProvider: func(string) bool { return false },
+		AtProvider: n.providers.Covers,
 		Leads:      func() bool { return n.leads(id.SystemGroup) },
 		Network:    dnszone.Network{Resolver: resolver.Resolver{Server: n.c.MailResolver}},
 		Now:        n.clocks.agreed, Logger: n.log,

@@ -23,6 +23,7 @@ func (n *node) findings(now time.Time) (all []admin.Finding) {
 		n.clocks.findings, n.lineFindings, n.placeFindings, n.mailFindings,
 		n.refusals.findings, n.troubles.findings, n.meet.findings, n.keyFindings, n.keyWatch.findings,
 		n.alertFindings, n.panicFindings, n.reach.findings, n.dnsZoneFindings,
+		n.dnsProviderFindings, n.portMappingFindings,
 	} {
 		all = append(all, source(now)...)
 	}

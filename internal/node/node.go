@@ -36,6 +36,7 @@ import (
 	"grange/internal/certificates"
 	"grange/internal/cluster"
 	"grange/internal/config"
+	"grange/internal/dnsprovider"
 	"grange/internal/dnszone"
 	"grange/internal/files"
 	"grange/internal/handover"
@@ -47,6 +48,7 @@ import (
 	"grange/internal/panics"
 	"grange/internal/password"
 	"grange/internal/people"
+	"grange/internal/portmap"
 	"grange/internal/quorum"
 	"grange/internal/raftgroup"
 	"grange/internal/repair"
@@ -169,6 +171,10 @@ type node struct {
 
 	dns       *dnszone.Service
 	dnsSocket *net.UDPConn // nil: the name server is off
+	providers *dnsprovider.Service
+
+	portMapper *portmap.Mapper // nil: port mapping is off
+	restarting atomic.Bool     // the process goes on as another one
 
 	accessLog *accesslog.Log
 	backups   *backups
@@ -250,12 +256,13 @@ func (n *node) start(ctx context.Context) error {
 	defer cancel()
 	defer context.AfterFunc(n.ended, cancel)()
 	for _, step := range []func(context.Context) error{
-		n.openRing, n.openDataDir, n.startTraces, n.openListeners, n.openMeta, n.applyRecovery, n.joinCluster, n.startGroups,
+		n.openRing, n.openDataDir, n.startTraces, n.openListeners, n.startPortMapping,
+		n.openMeta, n.applyRecovery, n.joinCluster, n.startGroups,
 		n.enterCluster, n.openBlocks,
 		n.startConfigCopy, n.takeRole, n.shareBlocks, n.buildStore, n.openMTA, n.openAlerts, n.startRepair,
 		n.reach.start, n.readTrustedProxies, n.openDAV, n.openConsole, n.startWorkers,
 		n.startRoutes, n.firstStart, n.startMTA,
-		n.openDNS, n.openWeb, n.openLDAP, n.listenDNS, n.serve,
+		n.openDNS, n.startDNSProviders, n.openWeb, n.openLDAP, n.listenDNS, n.serve,
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -485,6 +492,7 @@ func (n *node) stopServing(ctx context.Context) error {
 	state := "STOPPING=1"
 	if errors.Is(context.Cause(ctx), ErrRestart) || errors.Is(context.Cause(n.ended), ErrRestart) {
 		state = handover.Reloading()
+		n.restarting.Store(true)
 	}
 	n.reach.withdraw(ctx, errors.Is(context.Cause(ctx), ErrRestart))
 	n.state.Store(&errStopping)

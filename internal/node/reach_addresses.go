@@ -99,6 +99,10 @@ func (r *reachability) scanAddresses(ctx context.Context) {
 			all = append(all, reach.Candidate{IP: ip, Source: reach.FromRPC})
 		}
 	}
+	outer := r.n.routerAddress()
+	if outer.IsValid() {
+		all = append(all, reach.Candidate{IP: outer, Source: reach.FromRouter})
+	}
 	for _, ip := range machineAddresses() {
 		if r.listensAt(ip) && (ip.Is4() || err == nil && !slices.Contains(unstable, ip)) {
 			all = append(all, reach.Candidate{IP: ip, Source: reach.FromInterface})

@@ -141,5 +141,6 @@ func (n *node) listen(ctx context.Context, s service) (*frontend, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open %s on %s: %w; choose another address with --%s-listen", s.name, s.address, err, s.name)
 	}
+	l = n.behindRelay(s, l)
 	return newFrontend(s, l, n.log), nil
 }

@@ -26,6 +26,7 @@ const (
 	FromSetting   Source = "setting"   // public.addresses
 	FromRPC       Source = "rpc"       // the host of cluster.public_addr
 	FromInterface Source = "interface" // a network interface has the address
+	FromRouter    Source = "router"    // the router tells it as its outside address
 	FromPeers     Source = "peers"     // other zones see the node's connections come from the address
 )
 

@@ -39,6 +39,7 @@ func (s *Server) routes() []route {
 	services := slices.Concat(s.peopleRoutes(), s.overviewRoutes(), s.alertRoutes(), s.mailRoutes(), s.affairsRoutes())
 	services = append(services, s.configRoutes()...)
 	services = append(services, s.dnsZoneRoutes()...)
+	services = append(services, s.dnsProviderRoutes()...)
 	return append(services, []route{
 		{
 			"GET", "/health", access.AdminReadHealth,

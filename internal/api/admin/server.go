@@ -19,6 +19,7 @@ import (
 	"grange/internal/alert"
 	"grange/internal/association"
 	"grange/internal/catalog"
+	"grange/internal/dnsprovider"
 	"grange/internal/dnszone"
 	"grange/internal/history"
 	"grange/internal/hostname"
@@ -87,6 +88,8 @@ type Options struct {
 	Sites   *site.Sites
 	Zones   *dnszone.Service
 	People  People
+	// Providers are the zones that DNS providers host.
+	Providers *dnsprovider.Service
 	// LoginClients are the other programs where people log in with their account here.
 	LoginClients LoginClients
 	// PeopleURL is where pages for people are, such as https://example.org; empty: this node shows none.

@@ -1,0 +1,108 @@
+package node
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/miekg/dns"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"grange/internal/api/admin"
+	"grange/internal/dnsprovider"
+	"grange/internal/dnsprovider/backend"
+	"grange/internal/id"
+	"grange/internal/textfile"
+)
+
+// newDNSProviders makes the service for zones at DNS providers. The leader of the system group writes to them.
+func (n *node) newDNSProviders() *dnsprovider.Service {
+	syncs := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "grange_dns_provider_syncs_total", Help: "Syncs of a zone with its DNS provider, by result: ok or failed.",
+	}, []string{"dns_zone", "result"})
+	changed := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "grange_dns_provider_changes_total", Help: "Records that successful syncs have changed at a DNS provider.",
+	}, []string{"dns_zone"})
+	n.metrics.registry.MustRegister(syncs, changed)
+	return dnsprovider.New(dnsprovider.Options{
+		Store: dnsprovider.CatalogStore{Catalog: n.catalog}, Cluster: hex.EncodeToString(n.cluster.ID[:]), Logger: n.log,
+		Records: n.dnsRecords, IsNameServer: n.isNameServer, IsWriter: func() bool { return n.leads(id.SystemGroup) },
+		Synced: func(zone string, changes int, err error) {
+			if err != nil {
+				syncs.WithLabelValues(zone, "failed").Inc()
+				return
+			}
+			syncs.WithLabelValues(zone, "ok").Inc()
+			changed.WithLabelValues(zone).Add(float64(changes))
+		},
+	})
+}
+
+// startDNSProviders comes after openDNS, which computes the records.
+func (n *node) startDNSProviders(context.Context) error {
+	n.run("DNS providers", restartAfterPanic("DNS providers", n.providers.Run))
+	return nil
+}
+
+// readUpdateServer makes the client for acme.nameserver.
+func readUpdateServer(address, keyFile string) (*backend.UpdateServer, error) {
+	key, err := textfile.ReadSecret(keyFile)
+	if err != nil {
+		return nil, err
+	}
+	server, err := backend.NewUpdateServer(address, string(key))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", keyFile, err)
+	}
+	return server, nil
+}
+
+// isNameServer tells whether a host is in the NS records of one of the cluster's zones.
+func (n *node) isNameServer(host string) bool {
+	if !strings.HasPrefix(host, "ns-") { // spares a pass over the zones for most names
+		return false
+	}
+	for origin, zone := range n.dns.Current() {
+		for _, rr := range zone.Records() {
+			if ns, ok := rr.(*dns.NS); ok && ns.Hdr.Name == origin && ns.Ns == host+"." {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// dnsProviderFindings are told by the writer only, so that each is listed once.
+func (n *node) dnsProviderFindings(time.Time) (all []admin.Finding) {
+	if n.state.Load() != nil { // other nodes ask while this one starts
+		return nil
+	}
+	zones, err := n.providers.List()
+	if len(zones) == 0 && err == nil || !n.leads(id.SystemGroup) {
+		return nil
+	}
+	if err != nil {
+		all = append(all, admin.Found(admin.Degraded, "dns-provider-fails.unreadable", err))
+	}
+	for _, z := range zones {
+		var f admin.Finding
+		switch {
+		case z.State == dnsprovider.Failing:
+			f = admin.Found(admin.Degraded, "dns-provider-fails", z.Zone, z.Error)
+		case z.State == dnsprovider.InConflict:
+			f = admin.Found(admin.Healthy, "dns-provider-conflict", z.Zone, z.FirstConflict)
+		case z.State == dnsprovider.NotApplied:
+			f = admin.Found(admin.Healthy, "dns-provider-idle", z.Zone)
+		case !z.HasFailover():
+			ttl := time.Duration(z.MinTTL) * time.Second
+			all = append(all, admin.Found(admin.Healthy, "dns-provider-slow", z.Zone, ttl).About(z.Zone))
+			continue
+		default:
+			continue
+		}
+		all = append(all, f.About(z.Zone).Advise("do.dns-provider-plan", z.Zone))
+	}
+	return all
+}

@@ -1,0 +1,104 @@
+package node
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"grange/internal/api/admin"
+	"grange/internal/config"
+	"grange/internal/portmap"
+	"grange/internal/reach"
+)
+
+// mappedServices may be opened at a router. The others take passwords in plain HTTP, or are for the local network.
+var mappedServices = []string{
+	"dns", "web", "web_tls", "smtp", "submission", "submission_tls", "imap", "imap_tls", "managesieve", "sftp",
+	"s3", "k2v",
+}
+
+// startPortMapping comes before the node joins: other sites may have to connect to it for that.
+func (n *node) startPortMapping(context.Context) error {
+	if n.c.PortMapping == config.Off {
+		return nil
+	}
+	router, _ := netip.ParseAddr(n.c.Router) // empty, or checked with the settings
+	n.portMapper = portmap.New(portmap.Options{
+		Protocol: portmap.Protocol(n.c.PortMapping), Router: router, Ports: n.portsToMap(), Owner: n.dir.node[:],
+		Logger: n.log,
+	})
+	n.run("port mapping", restartAfterPanic("port mapping", func(ctx context.Context) error {
+		err := n.portMapper.Run(ctx)
+		if !n.restarting.Load() { // else clients wait for the next process
+			n.portMapper.Release(context.WithoutCancel(ctx))
+		}
+		return err
+	}))
+	return nil
+}
+
+// portsToMap are the cluster's port and those of the public listeners, as far as they take IPv4 from other machines.
+func (n *node) portsToMap() []portmap.Port {
+	rpc := portmap.Port{Bound: boundAddress(n.rpc.listener), External: boundAddress(n.rpc.listener).Port()}
+	if _, text, err := net.SplitHostPort(n.c.RPCPublicAddr); err == nil {
+		if port, err := strconv.ParseUint(text, 10, 16); err == nil {
+			rpc.External = uint16(port)
+		}
+	}
+	ports := []portmap.Port{rpc}
+	for _, f := range n.frontends {
+		if !slices.Contains(mappedServices, f.name) {
+			continue
+		}
+		p := portmap.Port{Bound: boundAddress(f.listener), External: boundAddress(f.listener).Port()}
+		if public, ok := n.c.PublicPort(f.name); ok {
+			p.External = public
+		}
+		ports = append(ports, p)
+		if f.name == "dns" {
+			p.UDP = true
+			ports = append(ports, p)
+		}
+	}
+	return slices.DeleteFunc(ports, func(p portmap.Port) bool {
+		ip := p.Bound.Addr()
+		return ip.IsLoopback() || ip.Is6() && !ip.IsUnspecified()
+	})
+}
+
+// routerAddress is the outside address that the router tells; the zero value without port mapping.
+func (n *node) routerAddress() netip.Addr {
+	if n.portMapper == nil {
+		return netip.Addr{}
+	}
+	return n.portMapper.Status().External
+}
+
+func (n *node) portMappingFindings(time.Time) []admin.Finding {
+	if n.portMapper == nil {
+		return nil
+	}
+	status := n.portMapper.Status()
+	refused := status.Refused()
+	var f admin.Finding
+	switch {
+	case status.Err != nil:
+		f = admin.Found(admin.Healthy, "port-mapping.no-router", status.Err).Advise("do.enable-port-mapping")
+	case status.External.IsValid() && !reach.Public(status.External):
+		f = admin.Found(admin.Healthy, "port-mapping.second-nat").Advise("do.second-nat")
+	case len(refused) > 0:
+		var ports []string
+		for _, p := range refused {
+			ports = append(ports, p.Port.String())
+		}
+		f = admin.Found(admin.Healthy, "port-mapping.refused", strings.Join(ports, ", "), refused[0].Err).
+			Advise("do.forward-by-hand")
+	default:
+		return nil
+	}
+	return []admin.Finding{f}
+}
