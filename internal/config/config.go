@@ -230,7 +230,7 @@ type Config struct {
 	// for a single zone behind a router, or for a relay in front of the node. "none" keeps the node out of DNS.
 	PublicAddresses []string `koanf:"public.addresses"`
 	// PublicPorts are the outer ports of services that listen on another port or on loopback, such as "smtp=25" where the
-	// router forwards port 25 to 2525. Other zones probe these.
+	// router forwards port 25 to 2525. Other zones probe these. "imap=off" is for a service of the local network only.
 	PublicPorts []string `koanf:"public.ports"`
 	// PublicStopDelay is how long a node that is asked to stop goes on serving after it has left the answers of the
 	// cluster's name servers, before StopTimeout begins. It applies only if another site takes over, and not to a restart

@@ -32,7 +32,7 @@ func (c *Config) PublicIPs() (all []netip.Addr) {
 	return all
 }
 
-// PublicPort is the port that PublicPorts gives a service.
+// PublicPort is the port that PublicPorts gives a service; 0 for one that is not offered to the internet.
 func (c *Config) PublicPort(service string) (port uint16, ok bool) {
 	for _, text := range c.PublicPorts {
 		if name, port, ok := parsePublicPort(text); ok && name == service {
@@ -46,7 +46,7 @@ func parsePublicPort(text string) (service string, port uint16, ok bool) {
 	service, digits, _ := strings.Cut(text, "=")
 	number, err := strconv.ParseUint(digits, 10, 16)
 	_, known := StandardPorts[service]
-	return service, uint16(number), known && err == nil && number > 0
+	return service, uint16(number), known && (digits == Off || err == nil && number > 0)
 }
 
 func (c *Config) validatePublic() error {
@@ -70,7 +70,7 @@ func (c *Config) validatePublic() error {
 		service, _, ok := parsePublicPort(text)
 		switch {
 		case !ok:
-			refuse("public.ports", text, `write a service as "grange status" names it and a port, such as "smtp=25"`)
+			refuse("public.ports", text, `write a service's name and a port, such as "smtp=25" or "imap=off"`)
 		case slices.Contains(named, service):
 			refuse("public.ports", text, "give one port for each service")
 		}

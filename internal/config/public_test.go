@@ -11,7 +11,7 @@ func loadPublic(env ...string) (*Loaded, error) {
 }
 
 func TestPublicSettingsAreRead(t *testing.T) {
-	l, err := loadPublic("GRANGE_PUBLIC_ADDRESSES=::ffff:203.0.113.7,2001:db8::7", "GRANGE_PUBLIC_PORTS=smtp=25,dns=53")
+	l, err := loadPublic("GRANGE_PUBLIC_ADDRESSES=::ffff:203.0.113.7,2001:db8::7", "GRANGE_PUBLIC_PORTS=imap=off,dns=53")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -20,6 +20,9 @@ func TestPublicSettingsAreRead(t *testing.T) {
 	}
 	if port, ok := l.PublicPort("dns"); port != 53 || !ok {
 		t.Errorf("the port of dns is %d, %v", port, ok)
+	}
+	if port, ok := l.PublicPort("imap"); port != 0 || !ok {
+		t.Errorf("the port of imap is %d, %v", port, ok)
 	}
 	if l, err = loadPublic("GRANGE_PUBLIC_ADDRESSES=none"); err != nil || len(l.PublicIPs()) > 0 {
 		t.Errorf("none: %v", err)

@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"grange/internal/api/admin"
 	"grange/internal/catalog"
 	"grange/internal/handover"
 	"grange/internal/id"
@@ -92,8 +91,9 @@ func (r *reachability) state() reach.NodeState {
 	case why != nil || r.n.quorum.CutOff():
 		return reach.Unhealthy
 	}
-	isSelf := func(l admin.Leaving) bool { return l.Node == r.n.dir.node.String() }
-	if slices.ContainsFunc(leaving(r.n.members.State()), isSelf) {
+	// A drained node has the role of a gateway, but is about to be turned off, unless it was set up as one.
+	self := r.n.members.State().Nodes[r.n.dir.node]
+	if self.Capacity == 0 && !self.Witness && self.Proposed == nil && !r.n.c.Gateway {
 		return reach.Draining
 	}
 	return reach.Serving

@@ -39,7 +39,8 @@ func (r *reachability) offers() (all []reach.Offer) {
 	for _, f := range r.n.frontends {
 		bound := boundAddress(f.listener)
 		port, named := r.n.c.PublicPort(f.name)
-		if _, probed := config.StandardPorts[f.name]; !probed || bound.Addr().IsLoopback() && !named {
+		_, probed := config.StandardPorts[f.name]
+		if !probed || named && port == 0 || !named && bound.Addr().IsLoopback() {
 			continue
 		}
 		offer := reach.Offer{Listener: reach.Listener{Service: f.name, Port: port}, Bound: bound.Addr()}

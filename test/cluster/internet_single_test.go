@@ -34,12 +34,12 @@ func TestSingleSitePublishesOnlyAPublicAddress(t *testing.T) {
 	must(t, node.Wait())
 
 	node = machine.StartNode(binary, append(flags, "--public-addresses", site.Address.String(),
-		"--public-ports", "smtp=25", "--public-stop-delay", "10m")...)
+		"--public-ports", "smtp=25,s3=off", "--public-stop-delay", "10m")...)
 	node.Run("dns", "zone", "add", "example.org")
 	w.Await("the address is published", func() error {
 		return checkAnswer(machine, machine.Address, mailHost, []netip.Addr{site.Address})
 	})
-	wantMatches(t, node.Run("reach"), `203\.0\.113\.10 +yes +not verified: 25 53 53/udp 80 3900\n`)
+	wantMatches(t, node.Run("reach"), `203\.0\.113\.10 +yes +not verified: 25 53 53/udp 80\n`)
 	node.Signal(syscall.SIGTERM) // no other site takes over, so it does not wait
 	must(t, node.Wait())
 }

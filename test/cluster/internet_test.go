@@ -87,7 +87,8 @@ func TestOnlyWhatOtherSitesReachIsPublished(t *testing.T) {
 	site = c.AddSite("metz", internet.SiteOptions{CGNAT: true, IPv6: true})
 	site.Drop("out tcp dport 25")
 	metz := c.addNode(site, site.Machine)
-	c.applyLayout()
+	lyon.Run("layout", "apply", "--yes")
+	c.Await("the storage is healthy", func() error { return wantText(lyon.Run("status"), "healthy: storage") })
 
 	said := brest.Run("reach")
 	wantMatches(t, said,
@@ -121,6 +122,24 @@ func TestOnlyWhatOtherSitesReachIsPublished(t *testing.T) {
 			})
 		}
 	}
+	awaitPublished(c.nodes...)
+
+	// A drained node stays out after its blocks have moved.
+	lyon.Run("layout", "assign", "nantes-2", "--gateway")
+	lyon.Run("layout", "apply", "--yes")
+	c.Await("the drained node can be forgotten", func() error {
+		status := lyon.Run("status")
+		return errors.Join(wantText(status, "healthy: storage"), wantText(status, "of nantes-2 (draining)"))
+	})
+
+	// A restart keeps the sockets, and does not wait.
+	lyon.Signal(syscall.SIGUSR2)
+	c.Await("the node has restarted", func() error {
+		if strings.Count(lyon.Log(), "node is ready") < 2 {
+			return errors.New("its log does not say so")
+		}
+		return wantText(lyon.Run("status"), "of lyon-1 (serving)")
+	})
 	awaitPublished(c.nodes...)
 
 	// A planned stop leaves the answers while it still serves.
