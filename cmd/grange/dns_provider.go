@@ -85,14 +85,14 @@ func (a *app) dnsProviderPlanCommand() *cobra.Command {
 
 func writeDryRun(w io.Writer, plan dnsprovider.ZonePlan, choices dnsprovider.PlanChoices) {
 	writePlan(w, plan)
-	command := "grange dns provider apply " + plan.Zone
+	fmt.Fprintf(w, "\nThis was a dry run. To carry it out: grange dns provider apply %s", plan.Zone)
 	for _, id := range choices.Adopt {
-		command += fmt.Sprintf(" --adopt '%s'", id)
+		fmt.Fprintf(w, " --adopt '%s'", id)
 	}
 	if choices.Prune {
-		command += " --prune"
+		fmt.Fprint(w, " --prune")
 	}
-	fmt.Fprintf(w, "\nThis was a dry run. To carry it out: %s\n", command)
+	fmt.Fprintln(w)
 }
 
 func writePlan(w io.Writer, plan dnsprovider.ZonePlan) {
