@@ -120,6 +120,7 @@ type node struct {
 	members    *cluster.Directory
 	groups     *raftgroup.Host
 	quorum     *quorum.Monitor
+	peerUp     chan struct{} // wakes watchQuorum
 	catalog    *catalog.Client
 	cluster    catalog.Cluster
 	staged     atomic.Pointer[cluster.Staged] // as it was computed last; nil: it was applied
@@ -223,6 +224,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	n.budget = newBudget(int64(n.c.Memory), len(n.c.BlockDirs))
 	n.changes = watch.New()
 	n.quorum = n.newQuorumMonitor()
+	n.peerUp = make(chan struct{}, 1)
 	n.limit = limitMemory(int64(n.c.Memory))
 	n.state.Store(&errStarting)
 	n.configCopy = newConfigCopy(n)

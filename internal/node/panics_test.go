@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/go-ldap/ldap/v3"
+	"github.com/miekg/dns"
 	"github.com/pkg/sftp"
 	"golang.org/x/crypto/ssh"
 
@@ -101,6 +102,13 @@ func ldapProbe(t *testing.T, address string) error {
 	return c.Bind("uid=ada,ou=people,dc=example,dc=org", panicPassword)
 }
 
+func dnsProbe(t *testing.T, address string) error {
+	conn := dns.Conn{Conn: dialProbe(t, address)}
+	must(t, conn.WriteMsg(new(dns.Msg).SetQuestion("example.org.", dns.TypeA)))
+	_, err := conn.ReadMsg()
+	return err
+}
+
 func sftpProbe(t *testing.T, address string) error {
 	conn, channels, requests, err := ssh.NewClientConn(dialProbe(t, address), address, &ssh.ClientConfig{
 		User: "ada", Auth: []ssh.AuthMethod{ssh.Password(panicPassword)}, HostKeyCallback: ssh.InsecureIgnoreHostKey(),
@@ -124,7 +132,7 @@ func startWithAllServices(t *testing.T) (*running, *config.Loaded) {
 	environ := []string{
 		"GRANGE_LDAP_BASE=dc=example,dc=org", "GRANGE_MAIL_TRUSTED_CLIENTS=127.0.0.1", "GRANGE_MAIL_RESOLVER=127.0.0.1:1",
 	}
-	for name := range strings.FieldsSeq("K2V WEB CONSOLE DAV SFTP IMAP MANAGESIEVE SMTP SUBMISSION LMTP LDAP") {
+	for name := range strings.FieldsSeq("K2V WEB CONSOLE DAV SFTP IMAP MANAGESIEVE SMTP SUBMISSION LMTP LDAP DNS") {
 		environ = append(environ, "GRANGE_"+name+"_LISTEN=127.0.0.1:0")
 	}
 	l := settings(t, t.TempDir(), environ...)
@@ -203,6 +211,7 @@ func TestNodeSurvivesAPanicInEachFrontendAndWorker(t *testing.T) {
 		{"lmtp", "api/smtp.", lineProbe(append([]string{"", "220", "LHLO localhost", "250 "}, send...)...)},
 		{"submission", "api/smtp.", lineProbe("", "220", "EHLO localhost", "250 ", "AUTH PLAIN "+panicLogin, "235")},
 		{"ldap", "api/ldap.", ldapProbe},
+		{"dns", "api/nameserver.", dnsProbe},
 	}
 	probed := map[string]bool{}
 	for _, f := range frontends {

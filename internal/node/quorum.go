@@ -27,6 +27,7 @@ func (n *node) watchQuorum(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
+		case <-n.peerUp:
 		}
 		clear(samples)
 		for _, g := range n.members.State().Groups {
@@ -35,6 +36,14 @@ func (n *node) watchQuorum(ctx context.Context) error {
 			}
 		}
 		n.quorum.Observe(samples)
+	}
+}
+
+// resampleQuorum has the groups sampled at once, so that no client is refused after the majority is back.
+func (n *node) resampleQuorum() {
+	select {
+	case n.peerUp <- struct{}{}:
+	default:
 	}
 }
 

@@ -290,6 +290,7 @@ func (n *node) rpcEvents() tlsnet.Events {
 			n.peerReturned(other)
 			n.meet.up(other)
 			n.reach.connected(other)
+			n.resampleQuorum()
 		},
 		Down: func(other id.Node, err error) {
 			n.meet.down(other)
