@@ -277,10 +277,34 @@ func (b *recordList) addOwn(own []dns.RR) {
 			}
 		}
 	}
+	b.withholdMailPolicies(byName)
 	for _, records := range byName {
 		for _, rr := range records {
 			b.add(Own, rr)
 		}
+	}
+}
+
+// withholdMailPolicies marks SPF, DMARC and MTA-STS as replaced where own MX records lead a domain's mail elsewhere.
+// They would have the mail of that other server quarantined or refused.
+func (b *recordList) withholdMailPolicies(own map[string][]dns.RR) {
+	for i, r := range b.records {
+		txt, ok := r.RR.(*dns.TXT)
+		if !ok {
+			continue
+		}
+		domain := txt.Hdr.Name
+		switch version(txt) {
+		case "v=spf1":
+		case "v=dmarc1", "v=stsv1":
+			domain = parent(domain)
+		default:
+			continue
+		}
+		b.records[i].Replaced = r.Replaced || slices.ContainsFunc(own[domain], func(rr dns.RR) bool {
+			mx, ok := rr.(*dns.MX)
+			return ok && !slices.Contains(b.mailHosts, mx.Mx)
+		})
 	}
 }
 

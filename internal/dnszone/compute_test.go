@@ -83,6 +83,16 @@ func TestOwnRecordsReplaceComputedOnes(t *testing.T) {
 	w.wantRefusal(err, "computed records cannot be removed")
 }
 
+func TestMailPoliciesWaitWhileTheMailIsElsewhere(t *testing.T) {
+	w := newWorld(t)
+	w.add("example.org MX 5 mail.example.org")
+	w.want("_dmarc.example.org TXT", `"v=DMARC1; p=quarantine"`)
+	w.add("example.org MX 10 old.example.net")
+	for _, name := range []string{"example.org", "_dmarc.example.org", "_mta-sts.example.org"} {
+		w.want(name + " TXT")
+	}
+}
+
 func TestARecordBelowAWildcardLeavesTheSiteOnline(t *testing.T) {
 	w := newWorld(t)
 	w.add("_proof.blog.example.site TXT x", "shop.example.site MX 0 .", "away.example.site A 192.0.2.9")

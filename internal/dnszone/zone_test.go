@@ -67,7 +67,7 @@ func TestAnImportChangesAllOrNothing(t *testing.T) {
 	w.wantRefusal(err, "no records")
 	r, err := load(good, ImportOptions{DryRun: true, Replace: true})
 	w.Must(err)
-	if got := fmt.Sprint(len(r.Added), len(r.Removed), len(r.Skipped), len(r.Replaced)); got != "2 1 1 1" {
+	if got := fmt.Sprint(len(r.Added), len(r.Removed), len(r.Skipped), len(r.Replaced)); got != "2 1 1 4" {
 		t.Errorf("added, removed, skipped and replaced: %s", got)
 	}
 	w.want("ftp.example.org A")

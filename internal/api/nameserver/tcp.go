@@ -28,7 +28,7 @@ type tcpConn struct {
 
 // Serve implements tcpserver.Conn.
 func (c *tcpConn) Serve() {
-	defer c.conn.Close()
+	defer func() { _ = c.conn.Close() }()
 	for range maxTCPQueries {
 		packet, err := c.read()
 		if err != nil {
