@@ -18,7 +18,7 @@ import (
 )
 
 func (a *app) dnsCommand() *cobra.Command {
-	return a.onNode(group("dns", "Look after the names that lead to the nodes", a.dnsCheckCommand(),
+	return a.onNode(group("dns", "Manage DNS zones, records and providers, and check the names", a.dnsCheckCommand(),
 		a.dnsCertificatesCommand(), a.dnsZoneCommand(), a.dnsRecordCommand(), a.dnsSecondaryCommand(),
 		a.dnsProviderCommand()))
 }
@@ -59,6 +59,10 @@ type CheckedDNS struct {
 	Records []string      `json:"records"` // that are missing, as in a zone file
 	// Advised are missing records by which devices would find calendars and contacts.
 	Advised []string `json:"advised,omitempty"`
+	// Delegations are those of the zones that the nodes serve.
+	Delegations []admin.DNSDelegation `json:"delegations,omitempty"`
+	// Advice stands for the records that Grange publishes itself, which are not in Records.
+	Advice []string `json:"advice,omitempty"`
 }
 
 func (a *app) dnsCheckCommand() *cobra.Command {
@@ -89,6 +93,13 @@ func (a *app) dnsCheckCommand() *cobra.Command {
 		}
 		found := checkNames(ctx, resolverAt(server), d)
 		found.Advised = missingServices(ctx, resolverAt(server), d.Services)
+		published, err := readPublishedZones(ctx, client)
+		if err != nil {
+			return err
+		}
+		found.Delegations = published.checkDelegations(ctx, client)
+		found.Records, found.Advice = published.split(found.Records)
+		found.Advised, _ = published.split(found.Advised)
 		if err := a.show(found, func(w io.Writer) { found.write(w, ours) }); err != nil {
 			return err
 		}
@@ -227,5 +238,10 @@ func (d *CheckedDNS) write(w io.Writer, ours []netip.Addr) {
 	if len(d.Advised) > 0 {
 		fmt.Fprintln(w, "\nWith these records, phones find calendars and contacts by a mail address alone:")
 		fmt.Fprintln(w, strings.Join(d.Advised, "\n"))
+	}
+	writeAdvice(w, d.Advice)
+	for i := range d.Delegations {
+		fmt.Fprintln(w)
+		writeDelegation(w, &d.Delegations[i])
 	}
 }

@@ -152,7 +152,7 @@ func (a *app) readZoneFile(path string) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		defer file.Close()
+		defer func() { _ = file.Close() }()
 		in = file
 	}
 	return io.ReadAll(io.LimitReader(in, zonefile.MaxBytes+1))

@@ -24,7 +24,11 @@ func (a *app) mailCheckCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := a.show(all, func(w io.Writer) { writeMailChecks(w, all) }); err != nil {
+			published, err := readPublishedZones(ctx, c)
+			if err != nil {
+				return err
+			}
+			if err := a.show(all, func(w io.Writer) { writeMailChecks(w, all, published) }); err != nil {
 				return err
 			}
 			passed := func(c admin.MailCheck) bool { return c.State == mta.Fine || c.State == mta.Advised }
@@ -36,26 +40,31 @@ func (a *app) mailCheckCommand() *cobra.Command {
 	}
 }
 
-func writeMailChecks(w io.Writer, all []admin.MailCheck) {
+func writeMailChecks(w io.Writer, all []admin.MailCheck, published *publishedZones) {
 	if len(all) == 0 {
 		fmt.Fprintln(w, "There is no mail domain: \"grange mail domain add\" adds one.")
 		return
 	}
-	var missing []mta.Record
+	var missing []string
 	fmt.Fprintln(w, "NAME\tCHECK\tRESULT")
 	for _, c := range all {
 		result := string(c.State)
 		if c.State != mta.Fine {
-			result, missing = result+": "+c.Words, append(missing, c.Records...)
+			result += ": " + c.Words
+			for _, r := range c.Records {
+				missing = append(missing, r.String())
+			}
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\n", c.Subject, c.What, result)
 	}
+	missing, advice := published.split(missing)
 	if len(missing) > 0 {
 		fmt.Fprintln(w, "\nRecords to add where your domains are managed, in place of others for the same purpose:")
 	}
 	for _, r := range missing {
 		fmt.Fprintln(w, r)
 	}
+	writeAdvice(w, advice)
 }
 
 func (a *app) mailQueueCommand() *cobra.Command {
