@@ -181,7 +181,7 @@ func (a *app) readPaperLines(in *bufio.Reader, key int) (data []byte, err error)
 		line, ended := in.ReadString('\n')
 		if skippedPaperLine.MatchString(line) {
 			if ended != nil || a.terminal && number == 1 && strings.TrimSpace(line) == "" {
-				return data, nil
+				return data, nil //nolint:nilerr // the caller counts the lines
 			}
 			continue
 		}

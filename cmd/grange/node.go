@@ -38,6 +38,7 @@ func (a *app) nodeInviteCommand() *cobra.Command {
 		}
 		fmt.Fprintf(a.err, "This token lets one machine ask to join, until %s. On that machine:\n\n"+
 			"    grange server --zone ZONE --capacity SIZE --join -\n\n"+
+			"(where a package has started the node: grange setup --zone ZONE --join -)\n"+
 			"and give it the token when it asks. ", day(i.Expires))
 		if !o.Accept {
 			fmt.Fprint(a.err, "It says by which id it waits. Then, on any node: \"grange node accept ID\".\n")

@@ -6,212 +6,213 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
+	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"grange/internal/api/admin"
 	"grange/internal/config"
-	"grange/internal/textfile"
+	"grange/internal/node"
 )
 
-// answers are what setup asks for.
-type answers struct {
-	people, association, sites, s3, contact, administrator, mail string
+// startTimeout is how long setup waits for a node that is starting.
+const startTimeout = time.Minute
 
-	asked *bufio.Reader // where a person answers; nil: nobody is asked
-	out   io.Writer
+// setupRun is one run of "grange setup". It keeps no state of its own: each step looks at what is there.
+type setupRun struct {
+	a       *app
+	flags   *pflag.FlagSet
+	answers setupAnswers
+	backup  backupTarget
+	yes     bool
+	in      *bufio.Reader // where a person answers; nil: nobody is asked
+
+	file    string         // the settings file
+	local   *config.Loaded // what it and the environment say
+	client  *admin.Client  // nil: no node answers
+	absent  error          // why none does
+	cluster admin.ClusterConfig
+	// fileChanged says that the node has to read its settings file again.
+	fileChanged bool
+
+	report setupReport
 }
 
+const setupHelp = `Setup leads from a new node to production: names, encryption key, certificates, DNS, the first
+administrator, mail, calendars and files by DAV, backups and alerts. It stores the settings once for the whole
+cluster, restarts the nodes that need it, and ends with what works and what is left. Run it again at any time: it
+changes nothing that is done.
+
+At a terminal it asks. With --yes it takes the flags, and the defaults for the rest; "none" declines a default. On a
+further machine, --join and --zone are all that it needs.
+
+With the flags for names alone and without --yes, it writes the names into this node's settings file as well, makes
+the administrator, and leaves the restart and all other steps to you.
+
+Names are hard to change later: certificates, logins, links and reputation depend on them.`
+
+// nameFlags are those with which setup only writes the names, unless --yes is given.
+var nameFlags = []string{"people", "name", "administrator", "sites", "s3", "mail", "contact", "dav"}
+
+// stepFlags are those that ask for all steps.
+var stepFlags = []string{"mail-domain", "dns", "key-file", "backup", "alert", "zone", "capacity", "public-address"}
+
 func (a *app) setupCommand() *cobra.Command {
-	var say answers
-	var file string
-	c := a.onNode(&cobra.Command{
-		Use:   "setup",
-		Short: "Ask for the names that lead to this node, and write what follows from them",
-		Args:  exactly(),
-		Long: "Setup writes the settings for people, sites, S3, mail and certificates into the settings file, and leaves " +
-			"all else as it is.\nNames are hard to change later: certificates, logins, links and reputation hang on them. " +
-			"Say the same on all nodes.\nWith --administrator it makes the first one, and prints the link where she logs in.",
+	s := &setupRun{a: a, backup: backupTarget{a: a}}
+	c := s.backup.at(&cobra.Command{
+		Use: "setup", Short: "Set up a cluster for production step by step, or join one", Args: exactly(), Long: setupHelp,
+		Example: "  grange setup --yes --zone lyon --people example.org --contact ada@example.net --administrator ada\n" +
+			"  grange setup --zone lille --join -",
 	})
-	f := c.Flags()
-	f.StringVar(&file, "config", "", "configuration `FILE` (or GRANGE_CONFIG; else "+config.SystemFile+")")
+	f, say := c.Flags(), &s.answers
+	f.StringVar(&s.file, "config", "", "configuration `FILE` (or GRANGE_CONFIG; else "+config.SystemFile+")")
+	f.BoolVar(&s.yes, "yes", false, "take all steps without asking")
 	f.StringVar(&say.people, "people", "", "`DOMAIN` at which people log in, such as example.org")
 	f.StringVar(&say.association, "name", "", "`NAME` of the association, for the pages")
 	f.StringVar(&say.administrator, "administrator", "", "login `NAME` of the first administrator")
 	f.StringVar(&say.sites, "sites", "", "`DOMAIN` under which members' sites are shown, such as example.site")
 	f.StringVar(&say.s3, "s3", "", "`DOMAIN` at which programs find S3, such as s3.example.org")
 	f.StringVar(&say.mail, "mail", "", "`NAME` of the mail server, such as mail.example.org")
+	f.StringVar(&say.mailDomain, "mail-domain", "", "`DOMAIN` of the mail addresses (default that of --people)")
 	f.StringVar(&say.contact, "contact", "", "mail `ADDRESS` for complaints, and for the certificate authority")
+	f.StringVar(&say.dav, "dav", "", "`NAME` for calendars, contacts and files (default dav. and the domain of --people)")
+	f.StringVar(&say.dns, "dns", "", "`WAY` to keep the DNS records: own (name servers; the default), provider or manual")
+	f.StringVar(&say.keyFile, "key-file", "", "`FILE` for the encryption key (default below the settings' directory)")
+	f.StringVar(&say.backup, "backup", "", "`TARGET` of the nightly backup: a directory, or s3://BUCKET")
+	f.StringVar(&say.alert, "alert", "", "`WHERE` alerts go: the URL of an ntfy topic, or a mail address")
+	f.StringVar(&say.zone, "zone", "", "`NAME` of this site")
+	f.StringVar(&say.capacity, "capacity", "", "`SIZE` that this node offers (default its whole disk)")
+	f.StringVar(&say.publicAddress, "public-address", "", "`HOST`[:PORT] at which other sites reach this one")
+	f.StringVar(&say.join, "join", "", "`FILE` with the token of \"grange node invite\", or \"-\" to be asked for it")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		if say.out = a.err; a.terminal && say.people+say.sites+say.s3+say.mail+say.contact+say.administrator == "" {
-			say.asked = bufio.NewReader(a.in)
-		}
-		if err := say.ask(); err != nil {
-			return err
-		}
-		changes := say.changes()
-		if len(changes) == 0 {
-			return usage("nothing was said: name a domain with --people, --sites or --s3, or answer the questions at a " +
-				"terminal")
-		}
-		path := cmp.Or(file, a.getenv("GRANGE_CONFIG"), config.SystemFile)
-		if err := writeSettings(path, changes, a); err != nil {
-			return err
-		}
-		link, why := "", error(nil)
-		if say.administrator != "" {
-			link, why = a.firstAdministrator(c.Context(), &say)
-		}
-		return a.show(map[string]any{"file": path, "settings": changes, "link": link}, func(w io.Writer) {
-			fmt.Fprintf(w, "Wrote %s:\n", path)
-			for _, c := range changes {
-				fmt.Fprintf(w, "  %s\n", c)
-			}
-			fmt.Fprint(w, "\nNow let the ports 80 and 443 of your router lead to this machine, restart the node (systemctl "+
-				"restart grange),\nand \"grange dns check\" tells which DNS records are missing.\n")
-			if say.mail != "" {
-				fmt.Fprint(w, "\nMail needs the ports 25, 465, 587 and 993, too. Go on with \"grange mail domain add\" and "+
-					"\"grange mail check\".\n")
-			}
-			switch {
-			case link != "":
-				fmt.Fprintf(
-					w,
-					"\nThen %s chooses a password at this address, once, within two days:\n\n  %s\n",
-					say.administrator,
-					link,
-				)
-			case say.administrator != "":
-				fmt.Fprintf(
-					w,
-					"\n%s could not be made an administrator yet: %v.\nSay it again when the node runs:\n\n  grange person create "+
-						"%[1]s --administrator\n",
-					say.administrator,
-					why,
-				)
-			}
-		})
+		s.flags = c.Flags()
+		return s.run(c.Context())
 	}
 	return c
 }
 
-// ask asks for what was not said.
-func (s *answers) ask() error {
-	for _, q := range []struct {
-		answer *string
-		text   string
-	}{
-		{&s.people, "At which name do people log in, such as example.org (empty: they do not): "},
-		{&s.association, "What is your association called: "},
-		{&s.administrator, "Who looks after all this? Choose a login name, such as ada: "},
-		{&s.sites, "Under which domain are members' sites shown? Take one that nothing else uses,\nsuch as example.site " +
-			"(empty: no sites): "},
-		{&s.s3, "At which name do programs find S3, such as s3.example.org (empty: by address only): "},
-		{&s.contact, "Which mail address may visitors complain to, and the certificate authority write to\n(empty: none, " +
-			"and no certificates): "},
-		{&s.mail, "What is your mail server called, such as mail.example.org (empty: no mail): "},
-	} {
-		if s.asked == nil {
-			continue
-		}
-		fmt.Fprint(s.out, q.text)
-		line, err := s.asked.ReadString('\n')
-		if err != nil && !errors.Is(err, io.EOF) {
-			return err
-		}
-		*q.answer = strings.TrimSpace(line)
+func (s *setupRun) anyGiven(flags []string) bool { return slices.ContainsFunc(flags, s.flags.Changed) }
+
+func (s *setupRun) run(ctx context.Context) error {
+	if err := s.answers.check(); err != nil {
+		return err
+	}
+	joins := s.answers.join != ""
+	namesOnly := !s.yes && !joins && !s.anyGiven(stepFlags) && (s.anyGiven(nameFlags) || !s.a.terminal)
+	switch {
+	case joins && s.anyGiven(slices.Concat(nameFlags, []string{"mail-domain", "dns", "key-file", "backup", "alert"})):
+		return usage("--join goes with --zone, --capacity and --public-address only: the cluster has all the rest")
+	case s.a.terminal && !s.yes:
+		s.in = bufio.NewReader(s.a.in)
+	case !s.yes && !joins && !namesOnly:
+		return usage("there is no terminal to ask on: say --yes")
+	}
+	if err := s.connect(ctx); err != nil {
+		return err
+	}
+	var err error
+	switch {
+	case joins:
+		err = s.join(ctx)
+	case namesOnly:
+		return s.writeNamesOnly(ctx)
+	case s.isWaiting():
+		err = s.awaitJoin(ctx)
+	default:
+		err = s.takeAllSteps(ctx)
+	}
+	if err != nil && len(s.report.Steps) == 0 {
+		return err
+	}
+	return errors.Join(err, s.finish())
+}
+
+// connect finds the settings file, and the node if one runs.
+func (s *setupRun) connect(ctx context.Context) (err error) {
+	a, named := s.a, cmp.Or(s.file, s.a.getenv("GRANGE_CONFIG"))
+	s.file = cmp.Or(named, config.SystemFile)
+	if _, err := os.Stat(s.file); err != nil {
+		named = ""
+	}
+	if named != "" || a.getenv("GRANGE_CONFIG") != "" { // one that does not exist yet is no error here
+		a.environ = append(slices.Clip(a.environ), "GRANGE_CONFIG="+named)
+	}
+	if s.local, err = a.settings(); err != nil {
+		s.absent = err
+		s.local = &config.Loaded{Config: config.Default(a.getenv, a.uid)}
+		return nil //nolint:nilerr // the answers may correct the file, which is checked when it is written
+	}
+	_ = poll(ctx, startTimeout, func() bool { // s.absent tells
+		s.absent = s.refresh(ctx)
+		return s.absent == nil || s.absent.Error() != "the node is starting"
+	})
+	if errors.Is(s.absent, &admin.Error{Code: admin.Unauthorized}) && (s.yes || s.anyGiven(stepFlags)) {
+		return s.absent
 	}
 	return nil
 }
 
-// changes are the settings that follow from the answers.
-func (s *answers) changes() (all []config.Change) {
-	set := func(path, value string) { all = append(all, config.Change{Path: path, Value: value}) }
-	if s.people+s.sites+s.s3+s.mail == "" {
+// refresh asks the node for the settings of all.
+func (s *setupRun) refresh(ctx context.Context) error {
+	s.client = nil
+	client, err := s.a.client()
+	if err != nil {
+		return err
+	}
+	if s.cluster, err = client.ClusterConfig(ctx); err != nil {
+		return err
+	}
+	s.client = client
+	return nil
+}
+
+// isRemote reports that the node's files may be on another machine.
+func (s *setupRun) isRemote() bool {
+	if s.client == nil || cmp.Or(s.a.adminURL, s.a.getenv("GRANGE_ADMIN")) == "" {
+		return false
+	}
+	runtime, err := node.ReadRuntime(s.local.DataDir)
+	return err != nil || !runtime.Started.Equal(s.cluster.Nodes[0].Started)
+}
+
+// takeAllSteps goes on after a step that failed, unless the others depend on it.
+func (s *setupRun) takeAllSteps(ctx context.Context) error {
+	if s.client != nil && !s.isRemote() && !s.flags.Changed("config") && s.cluster.Nodes[0].File != "" {
+		s.file = s.cluster.Nodes[0].File
+	}
+	if err := s.completeAnswers(ctx); err != nil {
+		return err
+	}
+	for _, step := range []func(context.Context) error{s.storeNames, s.placeNode, s.makeKey, s.restartNodes} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	if s.client == nil {
+		s.left("node", fmt.Sprintf("does not answer (%v)", s.absent), "start it, and run setup again with the same flags")
 		return nil
 	}
-	set("web.listen", `":80"`)
-	if s.contact != "" {
-		set("web.tls_listen", `":443"`)
-		set("web.contact", strconv.Quote(s.contact))
-		set("acme.email", strconv.Quote(s.contact))
+	for _, step := range []struct {
+		name string
+		take func(context.Context) error
+	}{
+		{"paper copy", s.checkPaper},
+		{"administrator", s.makeAdministrator},
+		{"mail", s.addMailDomain},
+		{"backup", s.scheduleBackup},
+		{"alerts", s.addAlertTarget},
+		{"sites", s.checkSites},
+		{"dns", s.setUpDNS},
+		{"certificates", s.checkCertificates},
+		{"mail check", s.checkMail},
+		{"status", s.checkStatus},
+	} {
+		if err := step.take(ctx); err != nil {
+			s.note(setupStep{Name: step.name, State: stepFailed, Text: s.a.withoutSecrets(err.Error(), nil)})
+		}
 	}
-	if s.people != "" {
-		set("console.domain", strconv.Quote(strings.ToLower(s.people)))
-	}
-	if s.association != "" {
-		set("console.name", strconv.Quote(s.association))
-	}
-	if s.sites != "" {
-		set("web.domain", strconv.Quote(strings.ToLower(s.sites)))
-	}
-	if s.s3 != "" {
-		set("s3.root_domains", "["+strconv.Quote(strings.ToLower(s.s3))+"]")
-	}
-	if s.mail != "" {
-		set("mail.host", strconv.Quote(strings.ToLower(s.mail)))
-		set("mail.smtp_listen", `":25"`)
-		set("mail.submission_listen", `":587"`)
-		set("mail.submission_tls_listen", `":465"`)
-		set("mail.imap_tls_listen", `":993"`)
-	}
-	return all
-}
-
-// firstAdministrator makes somebody who looks after everything, and gives the link where she chooses a password. The
-// node shows its pages there once it has started again.
-func (a *app) firstAdministrator(ctx context.Context, say *answers) (link string, err error) {
-	client, err := a.client()
-	if err != nil {
-		return "", err
-	}
-	p, err := client.CreatePerson(ctx, admin.NewPerson{Name: say.administrator, Administrator: true})
-	if errors.Is(err, &admin.Error{Code: admin.Exists}) { // setup was said before
-		p, err = client.Person(ctx, say.administrator)
-	}
-	if err != nil {
-		return "", err
-	}
-	l, err := client.RecoverPerson(ctx, p.ID, admin.RecoverPerson{})
-	if err != nil {
-		return "", err
-	}
-	_, path, _ := strings.Cut(l.URL, "/recover/")
-	if say.people == "" {
-		return l.URL, nil
-	}
-	return "https://" + strings.ToLower(say.people) + "/recover/" + path, nil
-}
-
-// writeSettings changes a settings file, unless no node could start with it then.
-func writeSettings(path string, changes []config.Change, a *app) error {
-	old, err := textfile.Read(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	text, err := config.Amend(old, changes)
-	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	mode := fs.FileMode(0o644) // the node may read it as another user
-	if info, err := os.Stat(path); err == nil {
-		mode = info.Mode().Perm()
-	}
-	beside := path + ".new"
-	if err := os.WriteFile(beside, text, mode); err != nil {
-		return err
-	}
-	if _, err := config.Load(config.Sources{File: beside, Environ: a.environ, UID: a.uid}); err != nil {
-		return errors.Join(err, os.Remove(beside))
-	}
-	return os.Rename(beside, path)
+	return nil
 }

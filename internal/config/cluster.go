@@ -22,6 +22,7 @@ var clusterWide = []string{
 	"web.listen", "web.tls_listen", "web.domain", "web.contact",
 	"acme.email", "acme.directory", "acme.profile", "acme.wildcards", "acme.nameserver",
 	"dns.listen",
+	"public.stop_delay", "public.port_mapping",
 	"cluster.stale_reads", "cluster.share_key",
 	"alert.delay",
 }
@@ -143,7 +144,7 @@ func (l *Loaded) WithCluster(stored ClusterCopy) (*Loaded, error) {
 
 // explainOrigins adds to the errors of settings from the cluster that they are in no file of this node.
 func (l *Loaded) explainOrigins(err error) error {
-	if joined, ok := err.(interface{ Unwrap() []error }); ok { //nolint:errorlint // walks the tree of errors
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		for _, one := range joined.Unwrap() {
 			_ = l.explainOrigins(one) // changes it in place
 		}

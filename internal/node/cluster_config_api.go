@@ -121,7 +121,7 @@ func (c configAPI) ask(ctx context.Context, member id.Node) (out admin.NodeConfi
 
 // ChangeConfig implements admin.Configuration. When it returns, every node that answered has stored the change.
 func (c configAPI) ChangeConfig(ctx context.Context, ch admin.ConfigChange) (admin.ClusterConfig, error) {
-	if _, err := (clusterAPI{c.n}).decided(ctx); err != nil {
+	if _, err := clusterAPI(c).decided(ctx); err != nil {
 		return admin.ClusterConfig{}, err
 	}
 	if err := c.n.catalog.Allow(ctx, format.Five); err != nil {
