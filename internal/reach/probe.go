@@ -32,7 +32,7 @@ func sendProbe(ctx context.Context, dial DialFunc, key ProbeKey, t Target) (prob
 	if err != nil {
 		return probeAnswer{}, outcomeOf(err)
 	}
-	defer c.Close()
+	defer func() { _ = c.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	if t.UDP {
 		return probeDatagrams(c, key)

@@ -12,6 +12,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/json"
 	"encoding/pem"
+	"errors"
 	"io"
 	"log/slog"
 	"net"
@@ -64,7 +65,9 @@ func (h *Host) serve(l net.Listener, handler http.Handler) {
 	go func() { done <- server.Serve(l) }()
 	h.w.t.Cleanup(func() {
 		_ = server.Close()
-		<-done
+		if err := <-done; !errors.Is(err, http.ErrServerClosed) {
+			h.w.t.Errorf("the HTTP server on %s: %v", h.Name, err)
+		}
 	})
 }
 

@@ -28,11 +28,11 @@ func (w *World) startDNS() {
 	root := w.AddServer("root")
 	w.registry = w.AddServer("registry")
 	glue := []string{"a.root-servers.net. A " + root.Address.String(), "ns.registry.net. A " + w.registry.Address.String()}
-	zone := zoneHead + lines(". NS a.root-servers.net.") + lines(glue...)
+	records := append([]string{". NS a.root-servers.net."}, glue...)
 	for _, domain := range topLevelDomains {
-		zone += lines(domain + " NS ns.registry.net.")
+		records = append(records, domain+" NS ns.registry.net.")
 	}
-	w.startNSD(root, map[string]string{".": zone})
+	w.startNSD(root, map[string]string{".": zoneHead + lines(records...)})
 	w.write("resolver/root.hints", lines(". 86400 NS a.root-servers.net.", glue[0]))
 	w.Publish(glue...)
 	w.RestartResolver()
@@ -77,16 +77,18 @@ func (w *World) Withdraw(records ...string) {
 
 func (w *World) startNSD(h *Host, zones map[string]string) *Process {
 	w.t.Helper()
-	config := lines("server:", "ip-address: "+h.Address.String(), `username: ""`, `chroot: ""`, `pidfile: ""`,
+	config := []string{
+		"server:", "ip-address: " + h.Address.String(), `username: ""`, `chroot: ""`, `pidfile: ""`,
 		`database: ""`, `zonelistfile: "zone.list"`, `xfrdfile: ""`, `xfrdir: "."`, fmt.Sprintf("zonesdir: %q", h.Dir),
-		"rrl-ratelimit: 0", "remote-control:", "control-enable: no")
+		"rrl-ratelimit: 0", "remote-control:", "control-enable: no",
+	}
 	var origin string
 	for name, text := range zones {
 		origin = name
-		config += lines("zone:", fmt.Sprintf("name: %q", name),
+		config = append(config, "zone:", fmt.Sprintf("name: %q", name),
 			fmt.Sprintf("zonefile: %q", w.write(h.Name+"/"+name+"zone", text)))
 	}
-	return w.startNameServer(h, "nsd", config, origin)
+	return w.startNameServer(h, "nsd", lines(config...), origin)
 }
 
 // RestartResolver starts Unbound anew, with an empty cache. What is not set here is Unbound's default.
@@ -96,13 +98,15 @@ func (w *World) RestartResolver() {
 		w.unbound.Kill()
 	}
 	h := w.Resolver
-	config := lines("server:", "interface: "+h.Address.String(), "access-control: 0.0.0.0/0 allow", `username: ""`,
+	config := []string{
+		"server:", "interface: " + h.Address.String(), "access-control: 0.0.0.0/0 allow", `username: ""`,
 		`chroot: ""`, `pidfile: ""`, fmt.Sprintf("directory: %q", h.Dir), `root-hints: "root.hints"`, "use-syslog: no",
-		"val-log-level: 2", "so-reuseport: no")
-	for _, anchor := range w.anchors {
-		config += lines(fmt.Sprintf("trust-anchor: %q", anchor))
+		"val-log-level: 2", "so-reuseport: no",
 	}
-	w.unbound = w.startNameServer(h, "unbound", config, ".")
+	for _, anchor := range w.anchors {
+		config = append(config, fmt.Sprintf("trust-anchor: %q", anchor))
+	}
+	w.unbound = w.startNameServer(h, "unbound", lines(config...), ".")
 }
 
 // startNameServer runs NSD or Unbound, and waits until it answers for a zone.
@@ -132,7 +136,7 @@ func (h *Host) Ask(server netip.Addr, name string, kind uint16) (*dns.Msg, error
 	if err != nil {
 		return nil, err
 	}
-	defer c.Close()
+	defer func() { _ = c.Close() }()
 	query := new(dns.Msg).SetQuestion(dns.Fqdn(name), kind).SetEdns0(1232, false)
 	query.AuthenticatedData = true
 	answer, _, err := new(dns.Client).ExchangeWithConnContext(ctx, query, &dns.Conn{Conn: c})

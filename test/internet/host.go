@@ -62,7 +62,7 @@ func onOwnThread(f func() error) error {
 			result <- err
 			return
 		}
-		defer before.Close()
+		defer func() { _ = before.Close() }()
 		err = f()
 		back := unix.Setns(int(before.Fd()), unix.CLONE_NEWNET)
 		if back == nil {
@@ -183,7 +183,7 @@ func (h *Host) checkPortFree(port int) error {
 		if err != nil {
 			return err
 		}
-		defer packets.Close()
+		defer func() { _ = packets.Close() }()
 		l, err := config.Listen(h.w.t.Context(), "tcp", fmt.Sprint(":", port))
 		if err != nil {
 			return err

@@ -82,7 +82,7 @@ func (w *World) submit(ctx context.Context, recipient string) (queueID string, e
 	if err != nil {
 		return "", err
 	}
-	defer c.Close()
+	defer func() { _ = c.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	client, err := smtp.NewClient(c, "")
 	if err != nil {

@@ -29,7 +29,7 @@ func (h *Host) Start(name string, cmd *exec.Cmd) *Process {
 	t.Helper()
 	log, err := os.CreateTemp(h.Dir, filepath.Base(name)+"-*.log")
 	h.w.must(err)
-	defer log.Close()
+	defer func() { _ = log.Close() }()
 	p := &Process{cmd: cmd, logPath: log.Name(), done: make(chan struct{})}
 	cmd.Stderr = log
 	cmd.Stdout = cmp.Or(cmd.Stdout, cmd.Stderr)

@@ -132,7 +132,7 @@ func (w *World) follow(name string, cmd *exec.Cmd, read func(line string)) {
 	w.t.Helper()
 	output, input, err := os.Pipe()
 	w.must(err)
-	defer input.Close()
+	defer func() { _ = input.Close() }()
 	cmd.Stdout = input
 	var reader sync.WaitGroup
 	w.t.Cleanup(func() {
