@@ -87,8 +87,7 @@ func TestOnlyWhatOtherSitesReachIsPublished(t *testing.T) {
 	site = c.AddSite("metz", internet.SiteOptions{CGNAT: true, IPv6: true})
 	site.Drop("out tcp dport 25")
 	metz := c.addNode(site, site.Machine)
-	lyon.Run("layout", "apply", "--yes")
-	c.Await("the storage is healthy", func() error { return wantText(lyon.Run("status"), "healthy: storage") })
+	c.applyLayout()
 
 	said := brest.Run("reach")
 	wantMatches(t, said,
