@@ -79,8 +79,8 @@ func configNotes(all admin.ClusterConfig) (notes []string) {
 	for _, n := range all.Nodes {
 		name := admin.Called(n.Name, n.Node)
 		if n.Error != "" {
-			notes = append(notes, fmt.Sprintf("Node %s does not answer (%s). It fetches the settings when it is back.", name,
-				n.Error))
+			notes = append(notes, fmt.Sprintf("Node %s is down or runs an older program (%s). It fetches the settings later.",
+				name, n.Error))
 		}
 		if n.Problem != "" {
 			notes = append(notes, fmt.Sprintf("Node %s cannot use the settings: %s.", name, n.Problem))

@@ -97,6 +97,8 @@ func (s *setupRun) noteReachability(n admin.PublicNode, othersPublished bool) {
 	case othersPublished:
 		s.off("reachability", fmt.Sprintf("%s (%s) is not reached from outside: it stores and votes, and stays out of DNS. "+
 			"\"grange reach\" names the ports to forward", n.Zone, n.Label()))
+	case len(n.Addresses) == 0:
+		s.left("reachability", text+"no public address is known", "see \"grange reach\"")
 	default:
 		s.left("reachability", text, "forward the ports that \"grange reach\" names")
 	}
