@@ -78,7 +78,7 @@ func TestFilmsInTwoHomesAndLettersInThree(t *testing.T) {
 	})
 	s.chapter("each of the homes has all films now", func(s *story) {
 		s.keptUntil(func(kept int64) bool { return kept >= three })
-		s.clientsGo(ada, cleo)
+		s.clientsGo(ada, bob, cleo) // without a majority, bob's writes are refused
 		s.dies(ada, cleo)
 		s.types(bob, "grange recover reads on")
 		s.reads(bob)
@@ -86,7 +86,7 @@ func TestFilmsInTwoHomesAndLettersInThree(t *testing.T) {
 		s.types(bob, "grange recover reads off")
 		s.starts(ada, cleo)
 		s.works(ada, bob, cleo)
-		s.clientsCome(ada, cleo)
+		s.clientsCome(ada, bob, cleo)
 	})
 	s.chapter("back to two, and any home can be away", func(s *story) {
 		s.choosesCopies(cleo, "films", "2")

@@ -77,9 +77,10 @@ func newDebianMachine(t *testing.T, w *internet.World, host *internet.Host, name
 	return m
 }
 
+// command runs in the machine's namespaces. Without --root it would leave a chroot, and miss the machine's mounts.
 func (m *debianMachine) command(args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(m.t.Context(), "nsenter",
-		append([]string{"--target", m.pid, "--mount", "--net", "--uts", "--wd"}, args...)...)
+		append([]string{"--target", m.pid, "--mount", "--net", "--uts", "--root", "--wd"}, args...)...)
 	cmd.Env = []string{"PATH=/mnt/.bin:/usr/sbin:/usr/bin:/sbin:/bin", "SSL_CERT_FILE=/mnt/.trust.pem", "LC_ALL=C.UTF-8"}
 	return cmd
 }
