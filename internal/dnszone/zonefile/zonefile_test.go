@@ -119,7 +119,7 @@ func TestSingleRecords(t *testing.T) {
 	} {
 		kind, value, _ := strings.Cut(typed, " ")
 		rr, err := zonefile.Record(origin, "x.example.org.", dns.StringToType[kind], value, 60)
-		got := ""
+		var got string
 		if err != nil {
 			got = "error: " + err.Error()
 		} else {
