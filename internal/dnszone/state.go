@@ -153,7 +153,8 @@ func (s *state) addHosts(v catalog.View, profiles []Profile) error {
 			issuers = append(issuers, p.Issuer)
 		}
 	}
-	if issuers = slices.Compact(issuers); len(issuers) == 1 && issuers[0] != OtherIssuer {
+	issuers = slices.Compact(issuers)
+	if len(issuers) == 1 && issuers[0] != OtherIssuer {
 		s.issuer = issuers[0]
 	}
 	err := v.EachSetting(route.Settings, func(setting catalog.Setting) error {

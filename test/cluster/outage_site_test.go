@@ -149,7 +149,8 @@ func (s *outageSite) lines(address string) func(commands ...string) string {
 	return func(commands ...string) (last string) {
 		for _, command := range commands {
 			fmt.Fprintf(c, "%s\r\n", command)
-			if last = answer(); !strings.ContainsAny(last[:1], "23O") {
+			last = answer()
+			if !strings.ContainsAny(last[:1], "23O") {
 				break
 			}
 		}
@@ -166,7 +167,8 @@ func (s *outageSite) imap() (*imaptest.Client, func(commands ...string) string) 
 		var all []string
 		for _, command := range commands {
 			responses, err := c.Do("%s", command)
-			if all = append(all, responses...); err != nil {
+			all = append(all, responses...)
+			if err != nil {
 				break
 			}
 		}
