@@ -11,38 +11,40 @@ linters:
     depguard:
       rules:
         cores-are-pure:
-          files: ["**/internal/raftgroup/core/**", "!$test"]
+          files: ["**/internal/raft/raftgroup/core/**", "!$test"]
           deny:
             - { pkg: net, desc: "cores take input as values; the shell owns sockets" }
             - { pkg: os, desc: "cores take input as values; the shell owns files" }
             - { pkg: time$, desc: "cores count ticks; the shell owns clocks" }
         decisions-are-pure:
-          files: ["**/internal/access/**", "**/internal/layout/**", "!$test"]
+          files: ["**/internal/store/access/**", "**/internal/cluster/layout/**", "!$test"]
           deny:
             - { pkg: net$, desc: "decisions take input as values" }
             - { pkg: os, desc: "decisions take input as values" }
-            - { pkg: grange/internal/kv, desc: "decisions hold no state: the caller reads it" }
-            - { pkg: grange/internal/raftgroup, desc: "decisions hold no state: the caller reads it" }
+            - { pkg: grange/internal/lib/kv, desc: "decisions hold no state: the caller reads it" }
+            - { pkg: grange/internal/raft/raftgroup, desc: "decisions hold no state: the caller reads it" }
         blocks-and-workers-know-no-groups:
-          files: ["**/internal/block/**", "**/internal/worker/**", "!$test"]
+          files: ["**/internal/cluster/block/**", "**/internal/lib/worker/**", "!$test"]
           deny:
-            - { pkg: grange/internal/raftgroup, desc: "blocks are not replicated by consensus, and workers run steps" }
+            - { pkg: grange/internal/raft/raftgroup, desc: "blocks are not replicated by consensus, and workers run steps" }
         http-is-for-frontends:
-          files: ["**/internal/{store,replica,catalog,index,block,worker,repair}/**",
-            "**/internal/{site,people,mailbox,calendar,association}/**", "!$test"]
+          files: ["**/internal/cluster/{replica,catalog,index,block,repair}/**", "**/internal/{store,association}/**",
+            "**/internal/{lib/worker,web/site,identity/people,mail/mailbox,calendar}/**",
+            "!**/internal/{store/access,store/accesslog,store/notify,calendar/caldav}/**", "!$test"]
           deny:
             - { pkg: net/http, desc: "a service decides and the store keeps; a frontend speaks the protocol" }
         tracing-stays-in-its-place:
-          files: ["**", "!**/internal/trace/**", "!$test"]
+          files: ["**", "!**/internal/lib/trace/**", "!$test"]
           deny:
             - { pkg: go.opentelemetry.io, desc: "use package trace: OpenTelemetry is behind it" }
         pebble-stays-in-its-places:
-          files: ["**", "!**/internal/kv/**", "!**/internal/block/disk/**", "!**/internal/node/**", "!**/internal/ballast/**", "!$test"]
+          files: ["**", "!**/internal/lib/kv/**", "!**/internal/cluster/block/disk/**",
+            "!**/internal/node/**", "!**/internal/lib/ballast/**", "!$test"]
           deny:
             - { pkg: github.com/cockroachdb/pebble, desc: "use package kv: Pebble is behind it" }
     # Closing what was only read loses nothing, nor does closing a batch: Commit told what became of it.
     errcheck: { exclude-functions: [fmt.Fprint, fmt.Fprintf, fmt.Fprintln,
-      (io.ReadCloser).Close, (grange/internal/kv.WriteBatch).Close] }
+      (io.ReadCloser).Close, (grange/internal/lib/kv.WriteBatch).Close] }
     exhaustive: { default-signifies-exhaustive: true }
     nolintlint: { require-explanation: true, require-specific: true }
     revive: { rules: [ {name: context-as-argument}, {name: error-naming}, {name: exported},
@@ -54,13 +56,13 @@ linters:
     { path: _test\.go, linters: [errcheck, unparam] },
     # What a part tells by an event belongs to no request, so node logs it without a request's context; and what the
     # commands start outlives the step that starts it.
-    { path: internal/node/, linters: [contextcheck] }, { path: cmd/grange/, linters: [contextcheck] },
+    { path: internal/node/, linters: [contextcheck] }, { path: internal/cli/, linters: [contextcheck] },
     # The same holds for the goroutines of the shell around consensus, and for connections that outlive a request.
-    { path: internal/raftgroup/, linters: [contextcheck] }, { path: internal/transport/, linters: [contextcheck] },
+    { path: internal/raft/raftgroup/, linters: [contextcheck] }, { path: internal/raft/transport/, linters: [contextcheck] },
     # A test ends its sockets itself; geonet, a tool for tests, lives as long as its network.
     { path: _test\.go, linters: [noctx] }, { path: test/geonet/, linters: [noctx] },
     # Actions have the names that AWS gave them.
-    { path: internal/access/action\.go, text: var-naming },
+    { path: internal/store/access/action\.go, text: var-naming },
     # The values of an enumeration are explained as "Name: meaning".
     { text: comment on exported const .* should be of the form, linters: [revive] } ] }
 formatters:

@@ -63,10 +63,10 @@ fuzz: ## Fuzz every decoder for FUZZTIME each
 	tools/fuzz.sh $(FUZZTIME)
 
 sim: ## Run the simulated cluster with the seeds of a test run
-	go test -count=1 ./internal/sim
+	go test -count=1 ./internal/cluster/sim
 
 sim-long: ## Run simulated clusters with one seed after the other, until one fails
-	go test -count=1 -timeout 0 ./internal/sim -run TestEndlessWorlds -v -endless -from $(or $(FROM),$(shell date +%s))
+	go test -count=1 -timeout 0 ./internal/cluster/sim -run TestEndlessWorlds -v -endless -from $(or $(FROM),$(shell date +%s))
 
 cluster-test: ## Break a cluster in three towns in every way, in full (needs root)
 	scripts/cluster-test.sh --full

@@ -33,7 +33,7 @@ work=$(mktemp -d "${TMPDIR:-/tmp}/grange-accept.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 # The tools of OpenLDAP meet the server in its own package, with people who are in memory only.
 export TMPDIR="$work"
-go_test -tags accept -count=1 ./internal/api/ldap
+go_test -tags accept -count=1 ./internal/identity/ldap
 go_test -tags accept -count=1 -parallel 8 -timeout "$timeout" ./test/accept \
 	-accept.grange "$PWD/.tools/bin/grange" -accept.full="$full" "$@"
 [ $browser = false ] || scripts/browser-test -timeout "$timeout" -console.full="$full"

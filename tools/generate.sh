@@ -7,5 +7,5 @@ command -v protoc >/dev/null 2>&1 || {
 	exit 1
 }
 go generate ./...
-go test ./internal/api/admin -run TestReferencePageIsCurrent -rewrite >/dev/null
-go test ./cmd/grange -run TestReferencePageIsCurrent -reference >/dev/null
+go test ./internal/admin -run TestReferencePageIsCurrent -rewrite >/dev/null
+go test ./internal/cli -run TestReferencePageIsCurrent -reference >/dev/null

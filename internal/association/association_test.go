@@ -11,10 +11,10 @@ import (
 
 	"grange/internal/association"
 	"grange/internal/association/associationtest"
-	"grange/internal/mailbox/mailboxtest"
-	"grange/internal/pdf/pdftest"
-	"grange/internal/people"
-	"grange/internal/phrase"
+	"grange/internal/identity/people"
+	"grange/internal/lib/pdf/pdftest"
+	"grange/internal/lib/phrase"
+	"grange/internal/mail/mailbox/mailboxtest"
 )
 
 const member, user = association.Member, association.User

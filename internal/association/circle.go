@@ -7,9 +7,9 @@ import (
 	"io"
 	"slices"
 
-	"grange/internal/access"
-	"grange/internal/people"
-	"grange/internal/phrase"
+	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
+	"grange/internal/store/access"
 )
 
 const (

@@ -10,10 +10,10 @@ import (
 	"io"
 	"time"
 
-	"grange/internal/catalog"
-	"grange/internal/checksum"
-	"grange/internal/index/engine"
-	"grange/internal/phrase"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/lib/checksum"
+	"grange/internal/lib/phrase"
 	"grange/internal/store"
 )
 

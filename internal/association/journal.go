@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/people"
+	"grange/internal/identity/people"
 )
 
 // Who is a member is who votes, so the journal hears of each change that an officer makes. It is in another consensus

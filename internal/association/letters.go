@@ -8,10 +8,10 @@ import (
 	"net/mail"
 	"strings"
 
-	"grange/internal/message"
-	"grange/internal/mta"
-	"grange/internal/people"
-	"grange/internal/phrase"
+	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
+	"grange/internal/mail/message"
+	"grange/internal/mail/mta"
 )
 
 // ErrUnreachable reports that no mail can go to a party: it has no address that works, or the association no domain.

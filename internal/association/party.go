@@ -5,7 +5,7 @@ import (
 	"net/mail"
 	"slices"
 
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 )
 
 // Status is what a party is to the association. It can be both.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"grange/internal/pdf"
-	"grange/internal/phrase"
+	"grange/internal/lib/pdf"
+	"grange/internal/lib/phrase"
 )
 
 // WriteReceipt writes the PDF for a payment. It is ErrNotFound for one that the party does not have, or no longer.

@@ -12,9 +12,9 @@ import (
 	"slices"
 	"strings"
 
-	"grange/internal/access"
-	"grange/internal/people"
-	"grange/internal/phrase"
+	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
+	"grange/internal/store/access"
 	"grange/internal/store/record"
 )
 

@@ -12,9 +12,9 @@ import (
 	"sync"
 	"unicode"
 
-	"grange/internal/access"
-	"grange/internal/people"
-	"grange/internal/phrase"
+	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
+	"grange/internal/store/access"
 )
 
 // A file of the register has a line for each period.

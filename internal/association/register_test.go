@@ -11,12 +11,12 @@ import (
 
 	"grange/internal/association"
 	"grange/internal/association/books"
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/people"
-	"grange/internal/phrase"
-	"grange/internal/raftgroup"
-	"grange/internal/replica"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/replica"
+	"grange/internal/identity/people"
+	"grange/internal/lib/id"
+	"grange/internal/lib/phrase"
+	"grange/internal/raft/raftgroup"
 	"grange/internal/store"
 )
 

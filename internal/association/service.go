@@ -22,13 +22,13 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"grange/internal/access"
-	"grange/internal/catalog"
-	"grange/internal/ical"
-	"grange/internal/mta"
-	"grange/internal/people"
-	"grange/internal/phrase"
+	"grange/internal/calendar/ical"
+	"grange/internal/cluster/catalog"
+	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
+	"grange/internal/mail/mta"
 	"grange/internal/store"
+	"grange/internal/store/access"
 	"grange/internal/store/record"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"grange/internal/catalog"
-	"grange/internal/index/item"
-	"grange/internal/people"
-	"grange/internal/phrase"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/item"
+	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
 	"grange/internal/store"
 	"grange/internal/store/record"
 )

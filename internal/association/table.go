@@ -14,7 +14,7 @@ import (
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
 
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 )
 
 // Bounds of a CSV file.

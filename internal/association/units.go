@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 )
 
 // Cents is an amount of money. No floating point ever touches it.

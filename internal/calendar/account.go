@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index/item"
-	"grange/internal/people"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/item"
+	"grange/internal/identity/people"
+	"grange/internal/lib/id"
 	"grange/internal/store"
 	"grange/internal/store/record"
 )

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/ical"
+	"grange/internal/calendar/ical"
 )
 
 // A page gets so many occurrences at most, and what is found within that much computing.

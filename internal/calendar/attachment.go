@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/ical"
+	"grange/internal/calendar/ical"
 	"grange/internal/store"
 )
 

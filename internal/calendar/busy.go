@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/ical"
+	"grange/internal/calendar/ical"
 )
 
 // periodsMax bounds an answer about free and busy times.

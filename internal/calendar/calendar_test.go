@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"grange/internal/calendar"
-	"grange/internal/catalog"
-	"grange/internal/ical"
-	"grange/internal/mailbox/mailboxtest"
-	"grange/internal/people"
+	"grange/internal/calendar/ical"
+	"grange/internal/cluster/catalog"
+	"grange/internal/identity/people"
+	"grange/internal/mail/mailbox/mailboxtest"
 	"grange/internal/store"
 )
 

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/ical"
-	"grange/internal/index/item"
+	"grange/internal/calendar/ical"
+	"grange/internal/calendar/vcard"
+	"grange/internal/cluster/index/item"
 	"grange/internal/store"
-	"grange/internal/vcard"
 )
 
 // logged is a change. The log serves both sync and history. Its body is who made the change, sealed.

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"grange/internal/ical"
-	"grange/internal/index/item"
+	"grange/internal/calendar/ical"
+	"grange/internal/cluster/index/item"
 	"grange/internal/store"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unicode"
 
-	"grange/internal/phrase"
-	"grange/internal/vcard"
+	"grange/internal/calendar/vcard"
+	"grange/internal/lib/phrase"
 )
 
 // contactsMax is how many a search gives at most.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/ical"
-	"grange/internal/people"
+	"grange/internal/calendar/ical"
+	"grange/internal/identity/people"
 )
 
 // Event is an event, or one instance of it, for those who have a form and not iCalendar. All that it does not name

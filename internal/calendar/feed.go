@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/ical"
+	"grange/internal/calendar/ical"
 )
 
 const (

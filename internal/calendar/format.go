@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/id"
+	"grange/internal/lib/id"
 	"grange/internal/store"
 	"grange/internal/store/record"
 )

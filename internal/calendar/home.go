@@ -9,10 +9,10 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"grange/internal/ical"
-	"grange/internal/people"
-	"grange/internal/phrase"
-	"grange/internal/seal"
+	"grange/internal/calendar/ical"
+	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
+	"grange/internal/lib/seal"
 	"grange/internal/store"
 )
 

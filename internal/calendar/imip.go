@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 
-	"grange/internal/ical"
-	mime "grange/internal/message"
-	"grange/internal/mta"
-	"grange/internal/phrase"
+	"grange/internal/calendar/ical"
+	"grange/internal/lib/phrase"
+	mime "grange/internal/mail/message"
+	"grange/internal/mail/mta"
 )
 
 func isMailable(address string) bool {

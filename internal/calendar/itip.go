@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/ical"
+	"grange/internal/calendar/ical"
 )
 
 // What an attendee has answered (RFC 5545, 3.2.12).

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/catalog"
-	"grange/internal/people"
+	"grange/internal/cluster/catalog"
+	"grange/internal/identity/people"
 	"grange/internal/store/record"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"grange/internal/people"
+	"grange/internal/identity/people"
 )
 
 // linkGrants lists the secret links that a person has made. A link has lapsed when it shows no calendar any more.

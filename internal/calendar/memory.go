@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/admission"
-	"grange/internal/contentline"
+	"grange/internal/calendar/contentline"
+	"grange/internal/lib/admission"
 )
 
 const (

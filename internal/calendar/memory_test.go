@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"grange/internal/admission"
 	"grange/internal/calendar"
 	"grange/internal/calendar/calendartest"
-	"grange/internal/catalog"
+	"grange/internal/cluster/catalog"
+	"grange/internal/lib/admission"
 	"grange/internal/store"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"grange/internal/ical"
-	"grange/internal/mta"
-	"grange/internal/panics"
+	"grange/internal/calendar/ical"
+	"grange/internal/lib/panics"
+	"grange/internal/mail/mta"
 	"grange/internal/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/panics/panicstest"
+	"grange/internal/lib/panics/panicstest"
 )
 
 func TestAnInvitationWhoseDeliveryPanickedIsSentLater(t *testing.T) {

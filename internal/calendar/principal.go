@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"grange/internal/mta"
-	"grange/internal/people"
+	"grange/internal/identity/people"
+	"grange/internal/mail/mta"
 )
 
 // Everybody and every room has an address at one of these, also where there is no mail. They never change, and no mail

@@ -9,15 +9,15 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/ical"
-	"grange/internal/vcard"
+	"grange/internal/calendar/ical"
+	"grange/internal/calendar/vcard"
 )
 
 const (
 	// waitingMax is how many messages wait for somebody who is away.
 	waitingMax = 2000
-	// senderMax is how many bytes those of one sender take, where each counts for at least messageMin. All answers by mail
-	// are one sender, and so is all other mail.
+	// senderMax is how many bytes those of one sender take, where each counts for at least messageMin. All answers by
+	// mail are one sender, and so is all other mail.
 	senderMax  = 4 << 20
 	messageMin = 8 << 10
 	// outsideMax is the size of a message from outside, in bytes.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/ical"
-	"grange/internal/people"
+	"grange/internal/calendar/ical"
+	"grange/internal/identity/people"
 	"grange/internal/store/record"
 )
 

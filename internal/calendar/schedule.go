@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"grange/internal/ical"
-	"grange/internal/mta"
+	"grange/internal/calendar/ical"
+	"grange/internal/mail/mta"
 )
 
 // scheduling is one change of an event that has an organizer (RFC 6638, 3.2).

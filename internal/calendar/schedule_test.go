@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"grange/internal/calendar"
-	"grange/internal/id"
-	"grange/internal/mailbox/mailboxtest"
-	"grange/internal/message"
-	"grange/internal/mta"
-	"grange/internal/mta/mtatest"
-	"grange/internal/people"
+	"grange/internal/identity/people"
+	"grange/internal/lib/id"
+	"grange/internal/mail/mailbox/mailboxtest"
+	"grange/internal/mail/message"
+	"grange/internal/mail/mta"
+	"grange/internal/mail/mta/mtatest"
 )
 
 const (

@@ -9,11 +9,11 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/mta"
-	"grange/internal/people"
-	"grange/internal/phrase"
+	"grange/internal/cluster/catalog"
+	"grange/internal/identity/people"
+	"grange/internal/lib/id"
+	"grange/internal/lib/phrase"
+	"grange/internal/mail/mta"
 	"grange/internal/store"
 	"grange/internal/store/record"
 )

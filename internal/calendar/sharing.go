@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"grange/internal/catalog"
-	"grange/internal/panics"
-	"grange/internal/people"
+	"grange/internal/cluster/catalog"
+	"grange/internal/identity/people"
+	"grange/internal/lib/panics"
 	"grange/internal/store/record"
 )
 

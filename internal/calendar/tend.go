@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/catalog"
-	"grange/internal/index/item"
-	"grange/internal/people"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/item"
+	"grange/internal/identity/people"
 	"grange/internal/store"
 	"grange/internal/store/record"
 )

@@ -6,8 +6,8 @@ import (
 	"context"
 	"io"
 
-	"grange/internal/ical"
-	"grange/internal/vcard"
+	"grange/internal/calendar/ical"
+	"grange/internal/calendar/vcard"
 )
 
 // Imported counts the entries of a file.

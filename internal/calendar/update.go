@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"grange/internal/ical"
+	"grange/internal/calendar/ical"
 )
 
 // update is what a message does to an event (RFC 6638, 4). It reads and writes nothing.

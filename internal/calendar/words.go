@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 )
 
 // Words tell times in a language, each in the zone that it has.

@@ -11,9 +11,9 @@ import (
 
 	"grange/internal/calendar"
 	"grange/internal/calendar/calendartest"
-	"grange/internal/catalog"
-	"grange/internal/index/item"
-	"grange/internal/people"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/item"
+	"grange/internal/identity/people"
 	"grange/internal/store"
 )
 

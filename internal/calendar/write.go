@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"grange/internal/ical"
-	"grange/internal/vcard"
+	"grange/internal/calendar/ical"
+	"grange/internal/calendar/vcard"
 )
 
 // draft is an object that was checked, and is not yet written.

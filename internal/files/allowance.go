@@ -6,7 +6,7 @@ import (
 	"io"
 	"sync"
 
-	"grange/internal/admission"
+	"grange/internal/lib/admission"
 	"grange/internal/store"
 	"grange/internal/store/record"
 )

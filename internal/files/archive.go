@@ -9,8 +9,8 @@ import (
 	"io"
 	"strings"
 
-	"grange/internal/access"
-	"grange/internal/admission"
+	"grange/internal/lib/admission"
+	"grange/internal/store/access"
 )
 
 const (

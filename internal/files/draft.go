@@ -6,9 +6,9 @@ import (
 	"io"
 	"time"
 
-	"grange/internal/admission"
-	"grange/internal/format"
-	"grange/internal/spool"
+	"grange/internal/lib/admission"
+	"grange/internal/lib/format"
+	"grange/internal/lib/spool"
 	"grange/internal/store"
 )
 

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/access"
-	"grange/internal/id"
-	"grange/internal/index/object"
-	"grange/internal/people"
-	"grange/internal/quorum"
+	"grange/internal/cluster/index/object"
+	"grange/internal/identity/people"
+	"grange/internal/lib/id"
+	"grange/internal/lib/quorum"
 	"grange/internal/store"
+	"grange/internal/store/access"
 )
 
 var (

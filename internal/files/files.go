@@ -18,17 +18,17 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
-	"grange/internal/access"
-	"grange/internal/access/policy"
-	"grange/internal/admission"
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index/engine"
-	"grange/internal/panics"
-	"grange/internal/password"
-	"grange/internal/people"
-	"grange/internal/spool"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/identity/password"
+	"grange/internal/identity/people"
+	"grange/internal/lib/admission"
+	"grange/internal/lib/id"
+	"grange/internal/lib/panics"
+	"grange/internal/lib/spool"
 	"grange/internal/store"
+	"grange/internal/store/access"
+	"grange/internal/store/access/policy"
 )
 
 var (

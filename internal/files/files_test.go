@@ -14,13 +14,13 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/access"
-	"grange/internal/admission"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
-	"grange/internal/password"
-	"grange/internal/people"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/identity/password"
+	"grange/internal/identity/people"
+	"grange/internal/lib/admission"
 	"grange/internal/store"
+	"grange/internal/store/access"
 	"grange/internal/store/storetest"
 )
 

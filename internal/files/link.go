@@ -15,13 +15,13 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"grange/internal/access"
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index/item"
-	"grange/internal/index/object"
-	"grange/internal/people"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/item"
+	"grange/internal/cluster/index/object"
+	"grange/internal/identity/people"
+	"grange/internal/lib/id"
 	"grange/internal/store"
+	"grange/internal/store/access"
 	"grange/internal/store/record"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/access"
-	"grange/internal/index/object"
+	"grange/internal/cluster/index/object"
 	"grange/internal/store"
+	"grange/internal/store/access"
 )
 
 // LockLastsMax is how long a lock holds that its program does not refresh.

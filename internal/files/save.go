@@ -6,10 +6,10 @@ import (
 	"io"
 	"time"
 
-	"grange/internal/access"
-	"grange/internal/id"
-	"grange/internal/index/object"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/id"
 	"grange/internal/store"
+	"grange/internal/store/access"
 )
 
 const (

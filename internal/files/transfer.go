@@ -12,10 +12,10 @@ import (
 	"strconv"
 	"strings"
 
-	"grange/internal/access"
-	"grange/internal/format"
-	"grange/internal/index/object"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/format"
 	"grange/internal/store"
+	"grange/internal/store/access"
 )
 
 const (

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"grange/internal/access"
-	"grange/internal/id"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/id"
 	"grange/internal/store"
+	"grange/internal/store/access"
 )
 
 // trashRule is the id of the lifecycle rule that empties the trash.

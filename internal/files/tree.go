@@ -8,13 +8,13 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/access"
-	"grange/internal/access/policy"
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index/object"
-	"grange/internal/phrase"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/id"
+	"grange/internal/lib/phrase"
 	"grange/internal/store"
+	"grange/internal/store/access"
+	"grange/internal/store/access/policy"
 )
 
 const (

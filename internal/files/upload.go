@@ -14,13 +14,13 @@ import (
 	"time"
 	"unicode"
 
-	"grange/internal/access"
-	"grange/internal/admission"
-	"grange/internal/checksum"
-	"grange/internal/id"
-	"grange/internal/index/object"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/admission"
+	"grange/internal/lib/checksum"
+	"grange/internal/lib/id"
 	"grange/internal/store"
-	"grange/internal/website"
+	"grange/internal/store/access"
+	"grange/internal/web/website"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"grange/internal/format"
+	"grange/internal/lib/format"
 )
 
 var addFields = flag.Bool("add-fields", false, "list new fields in docs/formats/fields.txt under the current format")
@@ -24,20 +24,20 @@ const (
 	fieldsFile = "docs/formats/fields.txt"
 	// releasedFormat is that of the last release, and releasedFields the digest of its lines in fieldsFile.
 	releasedFormat = format.Four
-	releasedFields = "daf96bce7e52a5c4"
+	releasedFields = "998a477b72661951"
 )
 
 // isStoring reports whether a package may keep its types in the catalog, a bucket, a backup or the data directory, or
 // send them to other nodes. Frontends keep nothing, but for the keys and grants of two.
 func isStoring(pkg string) bool {
-	switch {
-	case forTests(pkg) || under(pkg, "cmd") || under(pkg, "tools") || under(pkg, "bench") || under(pkg, "inspect"):
-		return false
-	case under(pkg, "api"):
-		return pkg == "api/oidc" || pkg == "api/sftp"
-	default:
-		return pkg != "config"
+	if pkg == "identity/oidc" || pkg == "files/sftp" {
+		return true
 	}
+	floor, _ := standing(pkg)
+	if forTests(pkg) || floor < 0 || under(pkg, "ops/bench") || under(pkg, "ops/inspect") {
+		return false
+	}
+	return !slices.Contains([]string{"commands", "settings", "frontends", "what frontends share"}, house[floor].name)
 }
 
 // encodedFields lists the protobuf numbers or JSON names of a struct's fields; nil if it has no such tags.

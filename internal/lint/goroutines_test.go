@@ -10,21 +10,22 @@ import (
 )
 
 // guardedPackages, and those below them, are frontends and services: a panic in them must not stop the node.
-const guardedPackages = "api alert association backup calendar certificates files hostname mailbox mta notify people " +
-	"route site worker dnsprovider"
+const guardedPackages = "admin association calendar console files identity mail s3 web dns/dnsprovider " +
+	"dns/nameserver ops/alert ops/backup netx/content netx/exchange netx/longpoll netx/sigv4 netx/tcpserver " +
+	"store/notify lib/worker"
 
 // harmlessCalls cannot reach code that panics on somebody's data.
 const harmlessCalls = "close Close Wait Accept cancel hangUp DiscardRequests AfterFunc CompareAndSwap Lock Unlock"
 
 // unguardedByDesign are functions that a goroutine may call without a guard, each with its reason.
 var unguardedByDesign = map[string]string{
-	"api/identity forgetLocked": "deletes from a map",
-	"api/oidc enqueue":          "sends to a channel",
-	"api/s3 f":                  "the caller's function recovers, and hands the panic to the request",
-	"certificates orderQueued":  "guards each order",
-	"mta Run":                   "the queue guards each step",
-	"mta keepHouse":             "guards each round",
-	"worker run":                "guards each step",
+	"identity/auth forgetLocked":   "deletes from a map",
+	"identity/oidc enqueue":        "sends to a channel",
+	"s3 f":                         "the caller's function recovers, and hands the panic to the request",
+	"web/certificates orderQueued": "guards each order",
+	"mail/mta Run":                 "the queue guards each step",
+	"mail/mta keepHouse":           "guards each round",
+	"lib/worker run":               "guards each step",
 }
 
 func TestGoroutinesOfFrontendsAndServicesRecover(t *testing.T) {

@@ -186,7 +186,7 @@ var replaced = map[string]string{
 }
 
 func TestTheHouseHasSomethingBetter(t *testing.T) {
-	programs := map[string]bool{"internal/config/gen/main.go": true} // a program may log as programs do
+	programs := map[string]bool{"internal/node/config/gen/main.go": true} // a program may log as programs do
 	for _, f := range goFiles(t) {
 		for _, spec := range f.syntax.Imports {
 			path, _ := strconv.Unquote(spec.Path.Value)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 )
 
 // phraseMakers are the functions that take the key of a phrase: which argument it is, and how many values they add to
@@ -41,7 +41,7 @@ func TestEveryPhraseHasItsTextAndEveryTextIsUsed(t *testing.T) {
 				_, said := phrase.English().Say(phrase.New(key, make([]any, values)...))
 				allUsed := values == 0 || strings.Contains(texts[phrase.Prefix+key], "{"+strconv.Itoa(values))
 				if key != "" && (!said || !allUsed) {
-					t.Errorf("%s: internal/phrase/en.txt has no text %q with %d values", f.path, key, values)
+					t.Errorf("%s: internal/lib/phrase/en.txt has no text %q with %d values", f.path, key, values)
 				}
 			}
 			return true

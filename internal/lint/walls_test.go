@@ -8,7 +8,11 @@ import (
 	"testing"
 )
 
-// tier is one floor of the house. A package belongs to it with all that is below its directory.
+// areas are the folders below internal/, from the top. A package imports only from its own area and from later ones.
+const areas = "lint cli node console admin ops dns association calendar mail files s3 web identity netx store cluster " +
+	"raft lib"
+
+// tier is one layer across the areas. A package belongs to the tier that lists its nearest directory.
 type tier struct {
 	name     string
 	packages string // from the root of the module, or from internal/
@@ -18,78 +22,93 @@ type tier struct {
 	callsStore bool
 }
 
-// house is docs/architecture.md as a table, from the top. Imports point down only: what is needed from above comes as
-// an option, an interface or an event, and internal/node connects the two.
+// house is docs/develop/architecture.md as a table, from the top. Imports point down only: what is needed from above
+// comes as an option, an interface or an event, and internal/node connects the two.
 var house = []tier{
-	{name: "commands", packages: "cmd test"},
-	{name: "wiring", packages: "node inspect bench"},
-	{name: "settings", packages: "config"},
+	{name: "commands", packages: "cmd cli test"},
+	{name: "wiring", packages: "node ops/inspect ops/bench"},
+	{name: "settings", packages: "node/config"},
 	{
-		name: "frontends", packages: "api/s3 api/sts api/k2v api/admin api/web api/console api/oidc api/ldap api/imap " +
-			"api/smtp api/lmtp api/jmap api/managesieve api/autoconfig api/dav api/sftp api/nameserver",
+		name: "frontends", packages: "s3 s3/sts s3/k2v admin web/static console identity/oidc identity/ldap " +
+			"mail/imap mail/smtp mail/jmap mail/managesieve mail/autoconfig calendar/caldav files/webdav files/sftp " +
+			"dns/nameserver",
 		apart: true, callsStore: true,
 	},
 	{
 		name:       "what frontends share",
-		packages:   "api/tcpserver api/sigv4 api/identity api/content api/exchange api/longpoll",
+		packages:   "netx/tcpserver netx/sigv4 netx/content netx/exchange netx/longpoll identity/auth files/dav",
 		callsStore: true,
 	},
 	{
-		name:       "services",
-		packages:   "site files people mailbox mta calendar association backup alert hostname dnszone dnsprovider",
+		name: "services",
+		packages: "web/site web/hostname files identity/people mail/mailbox mail/mta calendar association ops/backup " +
+			"ops/alert dns/dnszone dns/dnsprovider",
 		callsStore: true,
 	},
 	{name: "the store", packages: "store"},
 	{
-		name:     "what works with the parts",
-		packages: "access replica kms notify cluster repair surplus certificates",
+		name: "what works with the parts",
+		packages: "store/access store/kms store/notify cluster/replica cluster/membership cluster/repair " +
+			"cluster/rebalance web/certificates",
+		apart: true,
+	},
+	{
+		name:     "parts",
+		packages: "cluster/catalog cluster/index cluster/block cluster/layout cluster/reach lib/worker",
 		apart:    true,
 	},
-	{name: "parts", packages: "catalog index block layout worker reach", apart: true},
-	{name: "consensus and addresses", packages: "raftgroup address"},
-	{name: "keys, values and messages", packages: "kv transport"},
+	{name: "consensus and addresses", packages: "raft/raftgroup raft/address"},
+	{name: "keys, values and messages", packages: "lib/kv raft/transport"},
 	{
-		name: "ground", packages: "id format checksum seal trace admission accesslog cors website lifecycle ballast " +
-			"handover s3sign lint watch route history password pdf phrase dnscheck message spool imapwire panics " +
-			"contentline ical vcard textfile redact portmap proxyprotocol quorum",
+		name: "ground", packages: "lib lint store/accesslog store/lifecycle netx/cors netx/s3sign netx/route " +
+			"netx/dnscheck netx/portmap netx/proxyprotocol web/website web/proxy ops/timeseries identity/password " +
+			"mail/message mail/imapwire calendar/contentline calendar/ical calendar/vcard",
 	},
 }
 
 // vocabulary are the packages below the store whose plain types frontends and services speak in, besides the ground.
-const vocabulary = "access kms notify catalog index layout"
+const vocabulary = "store/access store/kms store/notify cluster/catalog cluster/index cluster/layout"
 
 // doors are the imports that go through a wall, each with its reason.
 var doors = map[string]string{
-	"index block":    "an index names blocks by their addresses; where they are is not its business",
-	"catalog layout": "the catalog keeps the role that a layout gives a node",
-	"backup cluster": "a backup holds the cluster's own state, too",
-	"backup kv":      "a repository is written and read without any store",
+	"cluster/index cluster/block":    "an index names blocks by their addresses; where they are is not its business",
+	"cluster/catalog cluster/layout": "the catalog keeps the role that a layout gives a node",
+	"ops/backup cluster/membership":  "a backup holds the cluster's own state, too",
+	"ops/backup lib/kv":              "a repository is written and read without any store",
 
-	"api/console api/admin": "the console is a client of the admin API, as the command line is: one API, the same rights",
+	"console admin": "the console is a client of the admin API, as the command line is: one API, the same rights",
 }
 
 // forTests are packages that only tests use: the twins in memory, the suites and the simulated world.
 func forTests(pkg string) bool {
-	return strings.HasSuffix(pkg, "test") || strings.HasSuffix(pkg, "/mem") || under(pkg, "sim") || under(pkg, "test")
+	return strings.HasSuffix(pkg, "test") || strings.HasSuffix(pkg, "/mem") || under(pkg, "cluster/sim") ||
+		under(pkg, "test")
 }
 
 func under(pkg, dir string) bool { return pkg == dir || strings.HasPrefix(pkg, dir+"/") }
 
 // standing finds the floor of a package, counted from the top, and the directory by which it stands there; -1: none.
 func standing(pkg string) (floor int, dir string) {
+	floor = -1
 	for i, t := range house {
 		for d := range strings.FieldsSeq(t.packages) {
-			if under(pkg, d) {
-				return i, d
+			if under(pkg, d) && len(d) > len(dir) {
+				floor, dir = i, d
 			}
 		}
 	}
-	return -1, ""
+	return floor, dir
+}
+
+// areaOf is the position of a package's area in areas; -1 outside internal/.
+func areaOf(pkg string) int {
+	area, _, _ := strings.Cut(pkg, "/")
+	return slices.Index(strings.Fields(areas), area)
 }
 
 // modelOf is the data model of the index to which a package belongs; "": none.
 func modelOf(pkg string) string {
-	for _, model := range []string{"index/object", "index/item"} {
+	for _, model := range []string{"cluster/index/object", "cluster/index/item"} {
 		if under(pkg, model) {
 			return model
 		}
@@ -104,7 +123,9 @@ func wall(from, to string) string {
 	store, _ := standing("store")
 	speaks := below == len(house)-1 || slices.Contains(strings.Fields(vocabulary), dir)
 	switch {
-	case modelOf(to) != "" && modelOf(to) != modelOf(from) && under(from, "index") && from != "index":
+	case areaOf(to) >= 0 && areaOf(to) < areaOf(from):
+		return "areas import only from the areas below them: move what both need down"
+	case modelOf(to) != "" && modelOf(to) != modelOf(from) && strings.HasPrefix(from, "cluster/index/"):
 		return "data models do not know each other, and the engine knows none: package index puts them together"
 	case below < 0 || home == dir || doors[home+" "+to] != "":
 		return ""
@@ -148,14 +169,18 @@ func TestImportsPointDown(t *testing.T) {
 // The walls themselves, each by an import that somebody may be tempted to write.
 func TestWalls(t *testing.T) {
 	cases := map[string]bool{ // whether it may be
-		"cmd/grange node": true, "node api/s3": true, "api/s3 store": true, "api/k2v api/identity": true,
-		"api/s3/postpolicy api/s3": true, "api/k2v index/item": true, "api/k2v id": true, "mailbox store": true,
-		"replica raftgroup": true, "index block": true, "index index/item": true, "index/item index/engine": true,
+		"cli node": true, "node s3": true, "s3 store": true, "s3/k2v identity/auth": true, "s3/postpolicy s3": true,
+		"s3/k2v cluster/index/item": true, "s3/k2v lib/id": true, "mail/mailbox store": true,
+		"cluster/replica raft/raftgroup": true, "cluster/index cluster/block": true,
+		"cluster/index cluster/index/item": true, "cluster/index/item cluster/index/engine": true,
 
-		"api/k2v api/s3": false, "api/identity api/s3": false, "api/s3 kv": false, "api/s3 replica": false,
-		"api/s3 config": false, "mailbox api/imap": false, "mailbox raftgroup": false, "store node": false,
-		"store api/s3": false, "catalog index": false, "index block/disk": false, "kv raftgroup": false,
-		"repair cluster": false, "id kv": false, "index/item index/object": false, "index/engine index/item": false,
+		"s3/k2v s3": false, "identity/auth s3": false, "s3 lib/kv": false, "s3 cluster/replica": false,
+		"s3 node/config": false, "mail/mailbox mail/imap": false, "mail/mailbox raft/raftgroup": false,
+		"store node": false, "store s3": false, "cluster/catalog cluster/index": false,
+		"cluster/index cluster/block/disk": false, "lib/kv raft/raftgroup": false, "lib/id lib/kv": false,
+		"cluster/repair cluster/membership": false, "cluster/index/item cluster/index/object": false,
+		"cluster/index/engine cluster/index/item": false, "identity/auth web/proxy": false,
+		"mail/mta calendar": false,
 	}
 	for pair, may := range cases {
 		from, to, _ := strings.Cut(pair, " ")

@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"time"
 
-	"grange/internal/accesslog"
+	"grange/internal/lib/worker"
 	"grange/internal/store"
-	"grange/internal/worker"
+	"grange/internal/store/accesslog"
 )
 
 const (

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"time"
 
-	"grange/internal/api/console"
 	"grange/internal/association"
-	"grange/internal/backup"
-	"grange/internal/worker"
+	"grange/internal/console"
+	"grange/internal/lib/worker"
+	"grange/internal/ops/backup"
 )
 
 // openAffairs costs nothing until the association wants it.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"grange/internal/api/admin"
+	"grange/internal/admin"
 )
 
 // Nobody turns the affairs on here: what they have stored is hers all the same.

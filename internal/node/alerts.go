@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"grange/internal/alert"
-	"grange/internal/api/admin"
-	"grange/internal/api/console"
-	"grange/internal/id"
-	"grange/internal/transport"
-	tlsnet "grange/internal/transport/tls"
+	"grange/internal/admin"
+	"grange/internal/console"
+	"grange/internal/lib/id"
+	"grange/internal/ops/alert"
+	"grange/internal/raft/transport"
+	tlsnet "grange/internal/raft/transport/tls"
 )
 
 // methodAlerts is how nodes agree on who sends alerts, and on what was sent.

@@ -9,15 +9,15 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/backup"
-	"grange/internal/backup/repo"
-	"grange/internal/backup/target"
-	"grange/internal/id"
-	"grange/internal/kv"
-	"grange/internal/panics"
-	"grange/internal/redact"
-	"grange/internal/worker"
+	"grange/internal/admin"
+	"grange/internal/lib/id"
+	"grange/internal/lib/kv"
+	"grange/internal/lib/panics"
+	"grange/internal/lib/redact"
+	"grange/internal/lib/worker"
+	"grange/internal/ops/backup"
+	"grange/internal/ops/backup/repo"
+	"grange/internal/ops/backup/target"
 )
 
 // backupsName is the folder in which a node remembers what the targets of its backups hold. It can be removed while the

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/backup"
-	"grange/internal/backup/target"
-	"grange/internal/phrase"
+	"grange/internal/admin"
+	"grange/internal/lib/phrase"
+	"grange/internal/ops/backup"
+	"grange/internal/ops/backup/target"
 )
 
 func TestStatusWarnsOfAnOldBackup(t *testing.T) {

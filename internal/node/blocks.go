@@ -7,28 +7,28 @@ import (
 	"sync"
 	"time"
 
-	signin "grange/internal/api/identity"
-	"grange/internal/block"
-	"grange/internal/block/remote"
-	"grange/internal/block/replicated"
+	"grange/internal/cluster/block"
+	"grange/internal/cluster/block/remote"
+	"grange/internal/cluster/block/replicated"
+	"grange/internal/cluster/rebalance"
+	"grange/internal/cluster/repair"
+	"grange/internal/cluster/replica"
 	"grange/internal/files"
-	"grange/internal/id"
-	"grange/internal/mta"
-	"grange/internal/mta/resolver"
-	"grange/internal/notify/webhook"
-	"grange/internal/password"
-	"grange/internal/people"
-	"grange/internal/repair"
-	"grange/internal/replica"
-	"grange/internal/site"
-	"grange/internal/spool"
+	signin "grange/internal/identity/auth"
+	"grange/internal/identity/password"
+	"grange/internal/identity/people"
+	"grange/internal/lib/id"
+	"grange/internal/lib/spool"
+	"grange/internal/mail/mta"
+	"grange/internal/mail/mta/resolver"
 	"grange/internal/store"
-	"grange/internal/surplus"
+	"grange/internal/store/notify/webhook"
+	"grange/internal/web/site"
 )
 
 // shareBlocks opens the blocks of the whole cluster: this node's for the others, and those of the others for this node.
 func (n *node) shareBlocks(context.Context) (err error) {
-	n.keeper = surplus.NewKeeper(n.blocks)
+	n.keeper = rebalance.NewKeeper(n.blocks)
 	server := remote.NewServer(n.keeper, remote.Options{PutBytes: n.budget.remotePuts, ReadBytes: n.budget.remoteReads})
 	n.rpc.methods.Handle(server.Handlers())
 	n.rpc.methods.HandleStreams(server.Streams())
@@ -214,8 +214,8 @@ func (n *node) alive(partition int) (up int) {
 
 const (
 	rumoursMax = 256
-	// peerGone is how long a node must have been away for its return to be a reason to compare: it, or this node, may have
-	// missed something.
+	// peerGone is how long a node must have been away for its return to be a reason to compare: it, or this node, may
+	// have missed something.
 	peerGone = 10 * time.Second
 )
 

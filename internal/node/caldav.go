@@ -6,10 +6,10 @@ import (
 	"net/url"
 	"strconv"
 
-	"grange/internal/api/admin"
-	"grange/internal/api/dav/caldav"
+	"grange/internal/admin"
+	"grange/internal/calendar/caldav"
 	"grange/internal/calendar/push"
-	"grange/internal/mta/outbound"
+	"grange/internal/mail/mta/outbound"
 )
 
 // openPush is for every node: a change may come by the console or by mail.

@@ -3,10 +3,10 @@ package node
 import (
 	"time"
 
-	"grange/internal/api/console"
 	"grange/internal/calendar"
-	"grange/internal/mta/outbound"
-	"grange/internal/worker"
+	"grange/internal/console"
+	"grange/internal/lib/worker"
+	"grange/internal/mail/mta/outbound"
 )
 
 // openCalendars makes what DAV, the console and mail share. It costs nothing until a calendar is used.

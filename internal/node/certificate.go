@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/textfile"
+	"grange/internal/admin"
+	"grange/internal/lib/textfile"
 )
 
 // certificate is a pair of files that may be replaced while the node runs.

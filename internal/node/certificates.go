@@ -12,10 +12,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/api/admin"
-	"grange/internal/certificates"
-	"grange/internal/config"
-	"grange/internal/textfile"
+	"grange/internal/admin"
+	"grange/internal/lib/textfile"
+	"grange/internal/node/config"
+	"grange/internal/web/certificates"
 )
 
 // openCertificates makes what has the certificates of sites and other programs. A node that does not speak TLS with

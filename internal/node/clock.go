@@ -8,12 +8,12 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/format"
-	"grange/internal/id"
-	"grange/internal/raftgroup/core"
+	"grange/internal/admin"
+	"grange/internal/lib/format"
+	"grange/internal/lib/id"
+	"grange/internal/raft/raftgroup/core"
+	"grange/internal/raft/transport"
 	"grange/internal/store"
-	"grange/internal/transport"
 )
 
 const (

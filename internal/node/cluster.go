@@ -12,12 +12,12 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/catalog"
-	"grange/internal/cluster"
-	"grange/internal/id"
-	"grange/internal/layout"
-	tlsnet "grange/internal/transport/tls"
+	"grange/internal/admin"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/layout"
+	"grange/internal/cluster/membership"
+	"grange/internal/lib/id"
+	tlsnet "grange/internal/raft/transport/tls"
 )
 
 // clusterAPI is the cluster as the admin API needs it.
@@ -26,7 +26,7 @@ type clusterAPI struct{ n *node }
 var _ admin.Cluster = clusterAPI{}
 
 // fresh is the state of the catalog that includes everything that was acknowledged.
-func (c clusterAPI) fresh(ctx context.Context) (*cluster.State, error) {
+func (c clusterAPI) fresh(ctx context.Context) (*membership.State, error) {
 	if _, err := c.n.catalog.Read(ctx); err != nil {
 		return nil, err
 	}
@@ -37,7 +37,7 @@ func (c clusterAPI) fresh(ctx context.Context) (*cluster.State, error) {
 }
 
 // decided is fresh for what changes the cluster itself: a gateway is told at once what the others would refuse.
-func (c clusterAPI) decided(ctx context.Context) (*cluster.State, error) {
+func (c clusterAPI) decided(ctx context.Context) (*membership.State, error) {
 	s, err := c.fresh(ctx)
 	if err == nil && !s.Decides(c.n.dir.node) {
 		err = catalog.ErrNotHere
@@ -67,17 +67,17 @@ func (c clusterAPI) Nodes(context.Context) ([]admin.NodeInfo, error) {
 	return out, nil
 }
 
-func nodesByZone(s *cluster.State) []catalog.Node {
+func nodesByZone(s *membership.State) []catalog.Node {
 	return slices.SortedFunc(maps.Values(s.Nodes), func(a, b catalog.Node) int {
 		return cmp.Or(strings.Compare(a.Zone, b.Zone), slices.Compare(a.ID[:], b.ID[:]))
 	})
 }
 
-func sortedGroups(s *cluster.State) []catalog.Group {
+func sortedGroups(s *membership.State) []catalog.Group {
 	return slices.SortedFunc(maps.Values(s.Groups), func(a, b catalog.Group) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-func toNodeInfo(s *cluster.State, n catalog.Node) admin.NodeInfo {
+func toNodeInfo(s *membership.State, n catalog.Node) admin.NodeInfo {
 	info := admin.NodeInfo{
 		ID: n.ID.String(), Name: n.Name, Role: n.Role(), Proposal: n.Proposed, Address: n.Address, Version: n.Version,
 		Blocked: s.Expelled(n.ID),
@@ -125,7 +125,7 @@ func (c clusterAPI) Invite(ctx context.Context, o admin.InviteOptions) (admin.In
 	if _, err := c.decided(ctx); err != nil {
 		return admin.Invitation{}, err
 	}
-	t, err := cluster.Invite(ctx, c.n.catalog, c.n.dir.node, cluster.InviteOptions{
+	t, err := membership.Invite(ctx, c.n.catalog, c.n.dir.node, membership.InviteOptions{
 		Addresses: c.n.meet.invitable(), ValidFor: o.ValidFor, Accepts: o.Accept,
 	})
 	if err != nil {
@@ -138,7 +138,7 @@ func (c clusterAPI) Invite(ctx context.Context, o admin.InviteOptions) (admin.In
 }
 
 // find is the node of a name, of an id, or of the beginning of one. A log has both, as in bob/747d82b6.
-func find(s *cluster.State, name string) (catalog.Node, error) {
+func find(s *membership.State, name string) (catalog.Node, error) {
 	if called, short, both := strings.Cut(name, "/"); both {
 		n, err := find(s, short)
 		if err == nil && n.Name != called {
@@ -222,7 +222,7 @@ func (c clusterAPI) Layout(ctx context.Context) (admin.LayoutView, error) {
 	return c.layoutView(ctx, s), nil
 }
 
-func (c clusterAPI) layoutView(ctx context.Context, s *cluster.State) admin.LayoutView {
+func (c clusterAPI) layoutView(ctx context.Context, s *membership.State) admin.LayoutView {
 	v := admin.LayoutView{Revision: layoutRevision(s), Current: currentLayout(s)}
 	v.Warnings = warningsOf(v.Current)
 	if !s.HasStaged() {
@@ -262,17 +262,17 @@ func (c clusterAPI) layoutView(ctx context.Context, s *cluster.State) admin.Layo
 
 // stage is what the staged changes would bring. It is computed once for each state of the catalog: who looks at a
 // layout applies it next.
-func (n *node) stage(s *cluster.State) cluster.Staged {
+func (n *node) stage(s *membership.State) membership.Staged {
 	if last := n.staged.Load(); last != nil && last.Revision == s.Revision {
 		return *last
 	}
-	staged := cluster.Stage(s)
+	staged := membership.Stage(s)
 	n.staged.Store(&staged)
 	return staged
 }
 
 // doubts tell which of the proposed capacities do not go with the disks of their nodes, as far as these can be asked.
-func (c clusterAPI) doubts(ctx context.Context, s *cluster.State) (all []string) {
+func (c clusterAPI) doubts(ctx context.Context, s *membership.State) (all []string) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	for _, n := range nodesByZone(s) {
@@ -324,14 +324,14 @@ func partitionsOf(l catalog.Layout, n id.Node) (count int) {
 
 func problemText(err error) string {
 	text := err.Error()
-	for _, e := range []error{cluster.ErrLayout, layout.ErrImpossible} {
+	for _, e := range []error{membership.ErrLayout, layout.ErrImpossible} {
 		text = strings.TrimPrefix(text, e.Error()+": ")
 	}
 	return text
 }
 
 // layoutRevision names the layout and the proposals that were looked at.
-func layoutRevision(s *cluster.State) string {
+func layoutRevision(s *membership.State) string {
 	h := sha256.New()
 	fmt.Fprintf(h, "%d %d\n", s.Cluster.Epoch, s.Cluster.StagedCopies)
 	for _, n := range nodesByZone(s) {
@@ -344,7 +344,7 @@ func layoutRevision(s *cluster.State) string {
 	return hex.EncodeToString(h.Sum(nil)[:8])
 }
 
-func currentLayout(s *cluster.State) admin.Layout {
+func currentLayout(s *membership.State) admin.Layout {
 	l := s.Layout()
 	out := admin.Layout{
 		Epoch: l.Epoch, Copies: l.UsualCopies(), Partitions: len(l.Partitions),
@@ -384,7 +384,7 @@ func (c clusterAPI) Apply(ctx context.Context, o admin.ApplyOptions) (admin.Layo
 	staged := c.n.stage(s)
 	c.n.staged.Store(nil) // it is not needed again
 	if err := staged.Apply(ctx, c.n.catalog); err != nil {
-		if errors.Is(err, cluster.ErrLayout) || errors.Is(err, layout.ErrImpossible) {
+		if errors.Is(err, membership.ErrLayout) || errors.Is(err, layout.ErrImpossible) {
 			return admin.LayoutView{}, &admin.Error{Code: admin.Invalid, Message: problemText(err)}
 		}
 		return admin.LayoutView{}, err
@@ -407,9 +407,9 @@ func (c clusterAPI) StageCopies(ctx context.Context, copies int) (admin.LayoutVi
 func (c clusterAPI) ChooseCopies(ctx context.Context, b id.Bucket, copies int) error {
 	_, err := c.decided(ctx)
 	if err == nil {
-		err = cluster.ChooseCopies(ctx, c.n.catalog, b, copies)
+		err = membership.ChooseCopies(ctx, c.n.catalog, b, copies)
 	}
-	if errors.Is(err, cluster.ErrLayout) {
+	if errors.Is(err, membership.ErrLayout) {
 		return &admin.Error{Code: admin.Invalid, Message: problemText(err)}
 	}
 	return err
@@ -462,7 +462,7 @@ func (c clusterAPI) Forget(ctx context.Context, name string) error {
 		return err
 	}
 	if w, ok := findWaiting(s, name); ok {
-		return cluster.Refuse(ctx, c.n.catalog, w)
+		return membership.Refuse(ctx, c.n.catalog, w)
 	}
 	n, err := find(s, name)
 	if err != nil {
@@ -471,7 +471,7 @@ func (c clusterAPI) Forget(ctx context.Context, name string) error {
 	if err := c.mayGo(ctx, s, n.ID); err != nil {
 		return err
 	}
-	return cluster.Forget(ctx, c.n.catalog, s, n.ID)
+	return membership.Forget(ctx, c.n.catalog, s, n.ID)
 }
 
 // Links implements admin.Cluster.

@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/catalog"
-	"grange/internal/config"
+	"grange/internal/admin"
+	"grange/internal/cluster/catalog"
+	"grange/internal/node/config"
 	"grange/internal/store/record"
 )
 

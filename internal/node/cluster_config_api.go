@@ -13,13 +13,13 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"grange/internal/api/admin"
-	"grange/internal/catalog"
-	"grange/internal/config"
-	"grange/internal/format"
-	"grange/internal/id"
+	"grange/internal/admin"
+	"grange/internal/cluster/catalog"
+	"grange/internal/lib/format"
+	"grange/internal/lib/id"
+	"grange/internal/node/config"
+	"grange/internal/raft/transport"
 	"grange/internal/store/record"
-	"grange/internal/transport"
 )
 
 const (

@@ -8,13 +8,13 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/catalog"
-	"grange/internal/cluster"
-	"grange/internal/id"
-	"grange/internal/repair"
-	"grange/internal/transport"
-	tlsnet "grange/internal/transport/tls"
+	"grange/internal/admin"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/membership"
+	"grange/internal/cluster/repair"
+	"grange/internal/lib/id"
+	"grange/internal/raft/transport"
+	tlsnet "grange/internal/raft/transport/tls"
 )
 
 const (
@@ -46,7 +46,7 @@ type ownStatus struct {
 	// Machine is its disks and lines.
 	Machine *admin.Machine `json:"machine,omitempty"`
 	// Settings are those that must agree on all nodes.
-	Settings *cluster.SharedSettings `json:"settings,omitempty"`
+	Settings *membership.SharedSettings `json:"settings,omitempty"`
 }
 
 // statusHandlers tell other nodes how this one is.
@@ -190,7 +190,7 @@ func sumHints(nodes []admin.NodeInfo, answers []nodeAnswer) (all []admin.Pending
 }
 
 // otherCopies tells how many buckets have another number of copies than the cluster keeps.
-func otherCopies(s *cluster.State) (all []admin.OtherCopies) {
+func otherCopies(s *membership.State) (all []admin.OtherCopies) {
 	l := s.Layout()
 	buckets := map[int]int{}
 	for _, c := range l.Chosen {

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/repair"
+	"grange/internal/admin"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/repair"
+	"grange/internal/lib/id"
 )
 
 func TestWhatANodeThatIsAwayHasToHoldIsKnownFromTheOthers(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/config"
+	"grange/internal/admin"
+	"grange/internal/node/config"
 )
 
 // member is a node of a cluster under test.

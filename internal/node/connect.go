@@ -11,11 +11,11 @@ import (
 	"syscall"
 	"time"
 
-	"grange/internal/address"
-	"grange/internal/api/admin"
-	"grange/internal/id"
-	"grange/internal/transport/lan"
-	tlsnet "grange/internal/transport/tls"
+	"grange/internal/admin"
+	"grange/internal/lib/id"
+	"grange/internal/raft/address"
+	"grange/internal/raft/transport/lan"
+	tlsnet "grange/internal/raft/transport/tls"
 )
 
 // connectWait is how long a member that was found may take until it is connected, both ways.

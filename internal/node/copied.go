@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"grange/internal/api/admin"
-	"grange/internal/id"
+	"grange/internal/admin"
+	"grange/internal/lib/id"
 )
 
 const copiedLookEvery = 2 * time.Second

@@ -14,12 +14,12 @@ import (
 
 	"github.com/miekg/dns"
 
-	"grange/internal/api/admin"
-	"grange/internal/cluster"
-	"grange/internal/config"
-	"grange/internal/dnszone"
-	"grange/internal/id"
-	"grange/internal/mta/resolver"
+	"grange/internal/admin"
+	"grange/internal/cluster/membership"
+	"grange/internal/dns/dnszone"
+	"grange/internal/lib/id"
+	"grange/internal/mail/mta/resolver"
+	"grange/internal/node/config"
 )
 
 // openDNS starts to compute the zones. Every node does, since any may lead the cluster or order a certificate.
@@ -37,7 +37,7 @@ func (n *node) openDNS(ctx context.Context) error {
 	if err := n.dns.Refresh(); err != nil { // the other services work without it
 		n.log.LogAttrs(ctx, slog.LevelError, "the DNS zones cannot be read", slog.Any("error", err))
 	}
-	n.members.Watch(func(*cluster.State) { n.dns.Wake() })
+	n.members.Watch(func(*membership.State) { n.dns.Wake() })
 	n.run("DNS zones", n.dns.Run)
 	return nil
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/miekg/dns"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/api/admin"
-	"grange/internal/dnsprovider"
-	"grange/internal/dnsprovider/backend"
-	"grange/internal/id"
-	"grange/internal/textfile"
+	"grange/internal/admin"
+	"grange/internal/dns/dnsprovider"
+	"grange/internal/dns/dnsprovider/backend"
+	"grange/internal/lib/id"
+	"grange/internal/lib/textfile"
 )
 
 // newDNSProviders makes the service for zones at DNS providers. The leader of the system group writes to them.

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"grange/internal/api/admin"
-	"grange/internal/api/dav/caldav"
-	"grange/internal/config"
-	"grange/internal/route"
+	"grange/internal/admin"
+	"grange/internal/calendar/caldav"
+	"grange/internal/netx/route"
+	"grange/internal/node/config"
 )
 
 // The front door is what the outside world finds at the ports 80 and 443: by the name of the host that is asked for it

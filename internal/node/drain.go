@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 
-	"grange/internal/api/admin"
-	"grange/internal/block/disk"
-	"grange/internal/format"
-	"grange/internal/worker"
+	"grange/internal/admin"
+	"grange/internal/cluster/block/disk"
+	"grange/internal/lib/format"
+	"grange/internal/lib/worker"
 )
 
 // drain moves blocks away from disks that are to be taken out, and remembers when one is empty.

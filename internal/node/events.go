@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"grange/internal/block/disk"
-	"grange/internal/id"
-	"grange/internal/kv"
-	"grange/internal/raftgroup"
+	"grange/internal/cluster/block/disk"
+	"grange/internal/lib/id"
+	"grange/internal/lib/kv"
+	"grange/internal/raft/raftgroup"
 )
 
 // tell logs what an operator must know, and counts it.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/people"
+	"grange/internal/identity/people"
 )
 
 // failedLoginEvents logs and counts failed logins. deploy/fail2ban/grange.conf relies on the message, and on the client

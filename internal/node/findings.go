@@ -7,11 +7,11 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/block/disk"
-	"grange/internal/phrase"
-	"grange/internal/raftgroup"
-	"grange/internal/worker"
+	"grange/internal/admin"
+	"grange/internal/cluster/block/disk"
+	"grange/internal/lib/phrase"
+	"grange/internal/lib/worker"
+	"grange/internal/raft/raftgroup"
 )
 
 // findings are what this node knows of itself, and tells the others: the status of any node has those of all. What is

@@ -11,9 +11,9 @@ import (
 	"net/http"
 	"time"
 
-	"grange/internal/admission"
-	"grange/internal/api/longpoll"
-	"grange/internal/quorum"
+	"grange/internal/lib/admission"
+	"grange/internal/lib/quorum"
+	"grange/internal/netx/longpoll"
 )
 
 // frontend is a service with its listener and its server.

@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/block/disk"
-	"grange/internal/id"
-	"grange/internal/raftgroup"
-	"grange/internal/raftgroup/core"
-	"grange/internal/transport"
+	"grange/internal/cluster/block/disk"
+	"grange/internal/lib/id"
+	"grange/internal/raft/raftgroup"
+	"grange/internal/raft/raftgroup/core"
+	"grange/internal/raft/transport"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/id"
-	tlsnet "grange/internal/transport/tls"
+	"grange/internal/admin"
+	"grange/internal/lib/id"
+	tlsnet "grange/internal/raft/transport/tls"
 )
 
 const (
@@ -128,9 +128,9 @@ func (n *node) ready() (served, written error) {
 
 var expelled = admin.Found(admin.Critical, "expelled").Advise("do.join-anew")
 
-// membership notices that this node was expelled. It may never hear of it by the catalog, of which it gets nothing
+// expulsionWatch notices that this node was expelled. It may never hear of it by the catalog, of which it gets nothing
 // more.
-type membership struct {
+type expulsionWatch struct {
 	n   *node
 	out atomic.Bool // what expelled said last
 	mu  struct {
@@ -142,7 +142,7 @@ type membership struct {
 }
 
 // met notes what came of the line to a member: nil, it accepts this node.
-func (m *membership) met(other id.Node, err error) {
+func (m *expulsionWatch) met(other id.Node, err error) {
 	m.mu.Lock()
 	if m.mu.refused == nil {
 		m.mu.refused = map[id.Node]bool{}
@@ -169,7 +169,7 @@ func (m *membership) met(other id.Node, err error) {
 
 // expelled tells whether this node is no member any more: the catalog here says so, or somebody refuses it and nobody
 // else accepts it.
-func (m *membership) expelled() bool {
+func (m *expulsionWatch) expelled() bool {
 	s := m.n.members.State()
 	_, listed := s.Nodes[m.n.dir.node]
 	m.mu.Lock()
@@ -185,7 +185,7 @@ func (m *membership) expelled() bool {
 }
 
 // only refuses clients at once when this node was expelled, so that they go elsewhere: nobody will ever answer it.
-func (m *membership) only(h http.Handler) http.Handler {
+func (m *expulsionWatch) only(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !m.out.Load() {
 			h.ServeHTTP(w, r)
@@ -199,6 +199,6 @@ func (m *membership) only(h http.Handler) http.Handler {
 	})
 }
 
-func (m *membership) findings() []admin.Finding {
+func (m *expulsionWatch) findings() []admin.Finding {
 	return []admin.Finding{expelled}
 }

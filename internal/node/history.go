@@ -8,12 +8,12 @@ import (
 	"syscall"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/catalog"
-	"grange/internal/history"
-	"grange/internal/id"
-	"grange/internal/kv"
-	"grange/internal/panics"
+	"grange/internal/admin"
+	"grange/internal/cluster/catalog"
+	"grange/internal/lib/id"
+	"grange/internal/lib/kv"
+	"grange/internal/lib/panics"
+	"grange/internal/ops/timeseries"
 )
 
 const (
@@ -45,7 +45,7 @@ func (n *node) keepHistory(ctx context.Context) error {
 }
 
 // recordHistory decides when to read and when to save.
-func recordHistory(ctx context.Context, r *history.Recorder, read func() history.Reading, save func()) {
+func recordHistory(ctx context.Context, r *timeseries.Recorder, read func() timeseries.Reading, save func()) {
 	tick := time.NewTicker(readingEvery)
 	defer tick.Stop()
 	r.Record(read())
@@ -67,18 +67,18 @@ func recordHistory(ctx context.Context, r *history.Recorder, read func() history
 	}
 }
 
-func (n *node) reading() history.Reading {
+func (n *node) reading() timeseries.Reading {
 	var usage syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // it fails only for wrong arguments
 	cpu := time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
-	return history.Reading{At: time.Now(), CPU: cpu, UsedBytes: n.storedHere()}
+	return timeseries.Reading{At: time.Now(), CPU: cpu, UsedBytes: n.storedHere()}
 }
 
 func (n *node) saveHistory() error {
 	if n.room.isFull() {
 		return nil // the last room is for deletions
 	}
-	raw, err := n.history.Encode(history.Spans...)
+	raw, err := n.history.Encode(timeseries.Spans...)
 	if err != nil {
 		return err
 	}
@@ -88,11 +88,11 @@ func (n *node) saveHistory() error {
 
 // tellHistory answers another node, which names a span.
 func (n *node) tellHistory(_ context.Context, _ id.Node, span []byte) ([]byte, error) {
-	return n.history.Encode(history.Span(span))
+	return n.history.Encode(timeseries.Span(span))
 }
 
 // gatherHistory adds up the history of the node that is named, or of all.
-func (n *node) gatherHistory(ctx context.Context, span history.Span, name string) (h admin.History, err error) {
+func (n *node) gatherHistory(ctx context.Context, span timeseries.Span, name string) (h admin.History, err error) {
 	nodes := nodesByZone(n.members.State())
 	if name != "" {
 		one, err := find(n.members.State(), name)
@@ -101,12 +101,12 @@ func (n *node) gatherHistory(ctx context.Context, span history.Span, name string
 		}
 		nodes = []catalog.Node{one}
 	}
-	slots, told := make([][]history.Slot, len(nodes)), make([]bool, len(nodes))
+	slots, told := make([][]timeseries.Slot, len(nodes)), make([]bool, len(nodes))
 	var wait sync.WaitGroup
 	for i, other := range nodes[:min(len(nodes), statusNodes)] {
 		wait.Go(func() {
 			defer panics.Recover("graphs", nil)
-			var theirs history.Recorder
+			var theirs timeseries.Recorder
 			raw, err := n.callOverview(ctx, other.ID, methodHistory, []byte(span))
 			told[i] = err == nil && theirs.Decode(raw) == nil
 			slots[i] = theirs.Slots(span)
@@ -118,6 +118,6 @@ func (n *node) gatherHistory(ctx context.Context, span history.Span, name string
 			h.Missing = append(h.Missing, admin.Called(other.Name, other.ID.String()))
 		}
 	}
-	h.Points = history.Merge(span, time.Now(), slots...)
+	h.Points = timeseries.Merge(span, time.Now(), slots...)
 	return h, nil
 }

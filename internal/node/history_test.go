@@ -7,15 +7,16 @@ import (
 	"testing/synctest"
 	"time"
 
-	"grange/internal/history"
+	"grange/internal/ops/timeseries"
 )
 
 func TestTheGraphsLetTheDisksOfAnIdleNodeRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var r history.Recorder
+		var r timeseries.Recorder
 		var saves atomic.Int32
 		ctx, stop := context.WithCancel(t.Context())
-		go recordHistory(ctx, &r, func() history.Reading { return history.Reading{At: time.Now()} }, func() { saves.Add(1) })
+		read := func() timeseries.Reading { return timeseries.Reading{At: time.Now()} }
+		go recordHistory(ctx, &r, read, func() { saves.Add(1) })
 		after := func(what string, d time.Duration, want int32) {
 			time.Sleep(d)
 			synctest.Wait()
@@ -24,7 +25,7 @@ func TestTheGraphsLetTheDisksOfAnIdleNodeRest(t *testing.T) {
 			}
 		}
 		after("an idle day", 24*time.Hour, 4)
-		r.Observe(history.Request{Status: 200})
+		r.Observe(timeseries.Request{Status: 200})
 		after("a request", 5*time.Minute, 1)
 		after("idle again", 5*time.Hour, 0)
 		stop()

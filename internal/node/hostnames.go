@@ -3,11 +3,11 @@ package node
 import (
 	"errors"
 
-	"grange/internal/catalog"
-	"grange/internal/hostname"
-	"grange/internal/mta"
-	"grange/internal/route"
-	"grange/internal/site"
+	"grange/internal/cluster/catalog"
+	"grange/internal/mail/mta"
+	"grange/internal/netx/route"
+	"grange/internal/web/hostname"
+	"grange/internal/web/site"
 )
 
 // hostnames is the registry of the names of all services.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"grange/internal/api/admin"
+	"grange/internal/admin"
 )
 
 // visitor is a browser for which all names lead to nodes, as behind a proxy that speaks TLS for them.

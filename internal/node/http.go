@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"grange/internal/api/longpoll"
+	"grange/internal/netx/longpoll"
 )
 
 const (

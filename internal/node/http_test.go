@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/admission"
+	"grange/internal/lib/admission"
 )
 
 // untilTheEnd is a request that waits for something that never comes.

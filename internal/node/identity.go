@@ -20,11 +20,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"grange/internal/block/disk"
-	"grange/internal/cluster"
-	"grange/internal/format"
-	"grange/internal/id"
-	"grange/internal/seal"
+	"grange/internal/cluster/block/disk"
+	"grange/internal/cluster/membership"
+	"grange/internal/lib/format"
+	"grange/internal/lib/id"
+	"grange/internal/lib/seal"
 )
 
 // Names in the data directory.
@@ -66,9 +66,9 @@ type identity struct {
 	// KeyFile tells whether the directory was copied since: see keyFileMark.
 	KeyFile string `json:"key_file,omitempty"`
 	// Peers are the members that the node was told of when it joined, until its own catalog says more.
-	Peers []cluster.Peer `json:"peers,omitempty"`
+	Peers []membership.Peer `json:"peers,omitempty"`
 	// EncryptionKeys are the ids of the keys that the node had at its last start, and KeyEpoch is as in
-	// cluster.SharedSettings. Both are written from format.Five on.
+	// membership.SharedSettings. Both are written from format.Five on.
 	EncryptionKeys []string `json:"encryption_keys,omitempty"`
 	KeyEpoch       string   `json:"key_epoch,omitempty"`
 }
@@ -260,7 +260,7 @@ func (d *dataDir) save() error {
 }
 
 // joined keeps what the node was told when it joined a cluster. From then on its metadata must be there.
-func (d *dataDir) joined(w cluster.Welcome) error {
+func (d *dataDir) joined(w membership.Welcome) error {
 	d.changes.Lock()
 	defer d.changes.Unlock()
 	d.identity.Cluster, d.identity.Replica, d.identity.Peers = hex.EncodeToString(w.Cluster[:]), w.Replica, w.Peers

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"grange/internal/block/disk"
+	"grange/internal/cluster/block/disk"
 )
 
 func must(t *testing.T, err error) {

@@ -5,8 +5,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	signin "grange/internal/api/identity"
-	"grange/internal/api/jmap"
+	signin "grange/internal/identity/auth"
+	"grange/internal/mail/jmap"
 )
 
 // openJMAP has the console's address serve JMAP too, on a node that has mail.

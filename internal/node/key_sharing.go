@@ -13,20 +13,20 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"grange/internal/catalog"
-	"grange/internal/cluster"
-	"grange/internal/config"
-	"grange/internal/id"
-	"grange/internal/people"
-	"grange/internal/seal"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/membership"
+	"grange/internal/identity/people"
+	"grange/internal/lib/id"
+	"grange/internal/lib/seal"
+	"grange/internal/node/config"
 )
 
 // KeyFileName is what a key file in config.Loaded.KeyDir is called.
 const KeyFileName = "encryption-keys"
 
 // inviter is what this node tells those that join by its invitations.
-func (n *node) inviter() cluster.Inviter {
-	return cluster.Inviter{
+func (n *node) inviter() membership.Inviter {
+	return membership.Inviter{
 		Settings: n.sharedSettings(), SharesKeys: n.sharesKeys, ReleaseKeys: n.releaseKeys,
 		ClusterValues: func(v catalog.View) (map[string]string, error) {
 			values, _, err := readClusterValues(v)
@@ -45,15 +45,15 @@ func (n *node) sharesKeys(v catalog.View) bool {
 }
 
 // releaseKeys returns the text of the key file, once the audit log says who gets it.
-func (n *node) releaseKeys(ctx context.Context, to id.Node, a cluster.Applicant) ([]byte, error) {
+func (n *node) releaseKeys(ctx context.Context, to id.Node, a membership.Applicant) ([]byte, error) {
 	if n.state.Load() != nil {
-		return nil, cluster.ErrWaiting // the audit log is not open, and the applicant asks again
+		return nil, membership.ErrWaiting // the audit log is not open, and the applicant asks again
 	}
 	entry := people.Entry{Action: people.MachineGivenKeys, Name: a.Name, Detail: to.String()}
 	if err := n.people.Note(ctx, people.Actor{Name: "node " + n.dir.node.Short()}, entry); err != nil {
 		n.log.LogAttrs(ctx, slog.LevelWarn, "the encryption keys are not sent yet: the audit log cannot be written",
 			slog.String("node", to.Short()), slog.Any("error", err))
-		return nil, cluster.ErrWaiting
+		return nil, membership.ErrWaiting
 	}
 	n.log.LogAttrs(ctx, slog.LevelWarn, "the encryption keys were sent to a node that was accepted",
 		slog.String("node", to.Short()), slog.String("address", a.Address))
@@ -111,7 +111,7 @@ func (n *node) storeKeys(text []byte) (string, error) {
 
 // takeWelcome stores the keys and the cluster-wide settings of a welcome, and reports whether the node has to start
 // again to use them. It comes before the node records that it has joined: after a crash it asks again.
-func (n *node) takeWelcome(ctx context.Context, w cluster.Welcome) (restart bool, err error) {
+func (n *node) takeWelcome(ctx context.Context, w membership.Welcome) (restart bool, err error) {
 	c := n.configCopy
 	c.writing.Lock()
 	defer c.writing.Unlock()

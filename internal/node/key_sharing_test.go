@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"grange/internal/api/admin"
-	"grange/internal/cluster"
-	"grange/internal/format"
+	"grange/internal/admin"
+	"grange/internal/cluster/membership"
+	"grange/internal/lib/format"
 )
 
 func (m *member) setShareKey(t *testing.T, value string) {
@@ -23,10 +23,10 @@ func TestKeysGoOnlyToAnAcceptedNodeThatHasItsInvitationAndNeverRan(t *testing.T)
 	dir, home := t.TempDir(), t.TempDir()
 	a := startMember(t, dir, "a", keyFile(t, firstMaster))
 	a.put(t, "/first/letter", "dear diary")
-	invite := func() cluster.Token {
+	invite := func() membership.Token {
 		i, err := a.api.Invite(t.Context(), admin.InviteOptions{})
 		must(t, err)
-		token, err := cluster.ParseToken(i.Token)
+		token, err := membership.ParseToken(i.Token)
 		must(t, err)
 		return token
 	}
@@ -35,14 +35,14 @@ func TestKeysGoOnlyToAnAcceptedNodeThatHasItsInvitationAndNeverRan(t *testing.T)
 	must(t, err)
 	key, err := data.readKey()
 	must(t, errors.Join(err, data.close()))
-	asks := func(when string, with cluster.Token, want string) {
+	asks := func(when string, with membership.Token, want string) {
 		t.Helper()
-		var w cluster.Welcome
+		var w membership.Welcome
 		var err error
 		eventually(t, "the rate limit of joins stays", func() string {
-			w, err = cluster.Join(t.Context(), key, with, cluster.Applicant{
-				Address: "127.0.0.1:9", Role: cluster.ProposedRole{Zone: "b"}, Format: format.Current, Waits: true,
-				Settings: &cluster.SharedSettings{}, WantsKeys: true,
+			w, err = membership.Join(t.Context(), key, with, membership.Applicant{
+				Address: "127.0.0.1:9", Role: membership.ProposedRole{Zone: "b"}, Format: format.Current, Waits: true,
+				Settings: &membership.SharedSettings{}, WantsKeys: true,
 			})
 			if err != nil && strings.Contains(err.Error(), "too many joins") {
 				return err.Error()

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/seal"
-	"grange/internal/textfile"
+	"grange/internal/admin"
+	"grange/internal/lib/seal"
+	"grange/internal/lib/textfile"
 )
 
 const (

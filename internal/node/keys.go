@@ -3,9 +3,9 @@ package node
 import (
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/id"
-	"grange/internal/kms"
+	"grange/internal/admin"
+	"grange/internal/lib/id"
+	"grange/internal/store/kms"
 )
 
 // destroyedFor is how long the status tells of a key by name that was destroyed; the list of keys does for ever.

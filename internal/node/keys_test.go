@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/s3sign"
+	"grange/internal/admin"
+	"grange/internal/netx/s3sign"
 )
 
 // What a destroyed key encrypted is not to be had by any way, also not after a restart, and the status says why.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sort"
 
-	"grange/internal/api/ldap"
-	"grange/internal/people"
+	"grange/internal/identity/ldap"
+	"grange/internal/identity/people"
 )
 
 // peopleDirectory shows the people of the cluster to LDAP clients.

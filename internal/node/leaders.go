@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"grange/internal/cluster"
-	"grange/internal/id"
+	"grange/internal/cluster/membership"
+	"grange/internal/lib/id"
 )
 
 // asked is how often each zone asks the leaders on this node, by group.
-func (n *node) asked() cluster.Rates {
+func (n *node) asked() membership.Rates {
 	if d := n.driver.Load(); d != nil {
 		return d.Rates()
 	}

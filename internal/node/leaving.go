@@ -6,16 +6,16 @@ import (
 	"slices"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/catalog"
-	"grange/internal/cluster"
-	"grange/internal/format"
-	"grange/internal/id"
+	"grange/internal/admin"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/membership"
+	"grange/internal/lib/format"
+	"grange/internal/lib/id"
 )
 
 // leaving are the nodes that hold nothing any more and may still have the only copy of a block, with those whose proof
 // is missing.
-func leaving(s *cluster.State) []admin.Leaving {
+func leaving(s *membership.State) []admin.Leaving {
 	var out []admin.Leaving
 	l := s.Layout()
 	for _, f := range l.Former {
@@ -48,7 +48,7 @@ func unprovenFor(l *catalog.Layout, f catalog.Former) (holders []id.Node) {
 
 // mayGo refuses to forget a node as long as others still work on having its copies. The catalog would let it go when
 // two zones of three have them; that is for holders that are gone for good.
-func (c clusterAPI) mayGo(ctx context.Context, s *cluster.State, n id.Node) error {
+func (c clusterAPI) mayGo(ctx context.Context, s *membership.State, n id.Node) error {
 	l := s.Layout()
 	for _, f := range l.Former {
 		if f.Node != n || l.Holds(n) {

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/s3sign"
+	"grange/internal/admin"
+	"grange/internal/netx/s3sign"
 )
 
 // expireAll ends everything in the bucket "first" a day after it was written.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"net/http"
 
-	"grange/internal/api/autoconfig"
-	"grange/internal/api/console"
+	"grange/internal/console"
+	"grange/internal/mail/autoconfig"
 )
 
 // mailSettings are what mail programs and other servers are told.

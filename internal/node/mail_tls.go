@@ -3,7 +3,7 @@ package node
 import (
 	"crypto/tls"
 
-	"grange/internal/panics"
+	"grange/internal/lib/panics"
 )
 
 // mailTLS is for all listeners of mail; nil: the node has no certificate for them.

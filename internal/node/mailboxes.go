@@ -6,14 +6,14 @@ import (
 	"net"
 	"time"
 
-	"grange/internal/api/console"
-	"grange/internal/id"
-	"grange/internal/mailbox"
-	"grange/internal/mailbox/junk"
-	"grange/internal/mailbox/migrate"
-	"grange/internal/mta/outbound"
-	"grange/internal/spool"
-	"grange/internal/worker"
+	"grange/internal/console"
+	"grange/internal/lib/id"
+	"grange/internal/lib/spool"
+	"grange/internal/lib/worker"
+	"grange/internal/mail/mailbox"
+	"grange/internal/mail/mailbox/junk"
+	"grange/internal/mail/mailbox/migrate"
+	"grange/internal/mail/mta/outbound"
 )
 
 // spoolBytes is how much of the disk messages may take together while they are checked.

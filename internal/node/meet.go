@@ -15,12 +15,12 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/address"
-	"grange/internal/api/admin"
-	"grange/internal/id"
-	"grange/internal/phrase"
-	"grange/internal/transport/lan"
-	tlsnet "grange/internal/transport/tls"
+	"grange/internal/admin"
+	"grange/internal/lib/id"
+	"grange/internal/lib/phrase"
+	"grange/internal/raft/address"
+	"grange/internal/raft/transport/lan"
+	tlsnet "grange/internal/raft/transport/tls"
 )
 
 // Nodes that lost each other have no majority, and so no catalog that could tell them where the others are. Each says

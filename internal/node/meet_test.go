@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"grange/internal/api/admin"
+	"grange/internal/admin"
 )
 
 // three forms a cluster of three zones.

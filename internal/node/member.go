@@ -17,17 +17,17 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"grange/internal/catalog"
-	"grange/internal/cluster"
-	"grange/internal/config"
-	"grange/internal/format"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/layout"
-	"grange/internal/raftgroup"
-	"grange/internal/raftgroup/core"
-	"grange/internal/replica"
-	"grange/internal/textfile"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/layout"
+	"grange/internal/cluster/membership"
+	"grange/internal/cluster/replica"
+	"grange/internal/lib/format"
+	"grange/internal/lib/id"
+	"grange/internal/lib/textfile"
+	"grange/internal/node/config"
+	"grange/internal/raft/raftgroup"
+	"grange/internal/raft/raftgroup/core"
 )
 
 // replicaHere is the number of the first replica of each group.
@@ -43,7 +43,7 @@ func (n *node) joinCluster(ctx context.Context) error {
 	if err != nil || text == "" {
 		return err
 	}
-	token, err := cluster.ParseToken(text)
+	token, err := membership.ParseToken(text)
 	if err != nil {
 		return fmt.Errorf("join: %w", err)
 	}
@@ -60,8 +60,8 @@ func (n *node) joinCluster(ctx context.Context) error {
 		slog.String("node", n.dir.node.String()),
 		slog.String("address", *n.rpc.address.Load()))
 	_, noPlace := n.placeForKeys()
-	w, err := n.askToJoin(ctx, token, cluster.Applicant{
-		Name: n.proposedName(), Address: *n.rpc.address.Load(), Role: cluster.ProposedRole(n.configuredRole()),
+	w, err := n.askToJoin(ctx, token, membership.Applicant{
+		Name: n.proposedName(), Address: *n.rpc.address.Load(), Role: membership.ProposedRole(n.configuredRole()),
 		Program: Version(),
 		Format:  format.Current,
 		Waits:   true, Settings: n.sharedSettings(), WantsKeys: n.ring == nil && noPlace == nil,
@@ -91,7 +91,7 @@ func (n *node) joinCluster(ctx context.Context) error {
 // gone.
 func (n *node) readToken(member bool) (string, error) {
 	switch {
-	case cluster.IsToken(n.c.Join):
+	case membership.IsToken(n.c.Join):
 		return n.c.Join, nil
 	case n.c.Join == "-" && member:
 		return "", nil
@@ -125,7 +125,7 @@ func (n *node) configuredRole() layout.Role {
 
 // startGroups runs the host of the groups, with the system group.
 func (n *node) startGroups(ctx context.Context) error {
-	n.members = cluster.NewDirectory(n.dir.node, func() catalog.View { return n.catalog.View() }, n.dir.identity.Peers)
+	n.members = membership.NewDirectory(n.dir.node, func() catalog.View { return n.catalog.View() }, n.dir.identity.Peers)
 	n.shortages, n.rolledBack = newShortages(n), newRolledBack(n)
 	n.clocks = newClocks(n)
 	n.groups = raftgroup.NewHost(raftgroup.Options{
@@ -202,7 +202,7 @@ func (n *node) enterCluster(ctx context.Context) (err error) {
 	n.members.Watch(n.keepFormat)
 	n.members.Watch(n.followNames)
 	n.run("directory of the cluster", n.members.Run)
-	driver := cluster.NewDriver(cluster.DriverOptions{
+	driver := membership.NewDriver(membership.DriverOptions{
 		Self: n.dir.node, Groups: n.groups, Catalog: n.catalog, Directory: n.members, Led: n.askLed, Logger: n.log,
 	})
 	n.driver.Store(driver)
@@ -315,7 +315,7 @@ func (n *node) cannotOpen(g id.Group, err error) {
 
 // openGroups opens the groups of which this node became a member. Where an old replica is still leaving, it is called
 // again when that one is gone. Where s still has the number of one that is gone, a newer state follows.
-func (n *node) openGroups(s *cluster.State) {
+func (n *node) openGroups(s *membership.State) {
 	for _, g := range s.Groups {
 		if n.groups.Has(g.ID) {
 			n.unopened.note(g.ID, nil)
@@ -483,7 +483,7 @@ func (n *node) takeRole(ctx context.Context) error {
 	if err := n.members.Refresh(); err != nil {
 		return err
 	}
-	return cluster.FirstLayout(ctx, n.catalog, n.members.State(), n.dir.node, n.configuredRole())
+	return membership.FirstLayout(ctx, n.catalog, n.members.State(), n.dir.node, n.configuredRole())
 }
 
 // indexMachine is the state machine of an index group, which tells what changes to those who wait for it.

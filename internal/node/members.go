@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"grange/internal/api/console"
-	"grange/internal/config"
-	"grange/internal/id"
-	"grange/internal/worker"
+	"grange/internal/console"
+	"grange/internal/lib/id"
+	"grange/internal/lib/worker"
+	"grange/internal/node/config"
 )
 
 // contentHost is the name from which browsers get the members' files. No site can have it: its name would be too short.

@@ -12,9 +12,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/dustin/go-humanize"
 
-	"grange/internal/ballast"
-	"grange/internal/id"
-	"grange/internal/kv"
+	"grange/internal/lib/ballast"
+	"grange/internal/lib/id"
+	"grange/internal/lib/kv"
 )
 
 const (

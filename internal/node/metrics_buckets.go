@@ -3,7 +3,7 @@ package node
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/id"
+	"grange/internal/lib/id"
 )
 
 // bucketsMax is of how many buckets of a group its leader tells: each is up to five series in whatever collects them.

@@ -5,9 +5,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/raftgroup/core"
-	"grange/internal/transport"
-	tlsnet "grange/internal/transport/tls"
+	"grange/internal/raft/raftgroup/core"
+	"grange/internal/raft/transport"
+	tlsnet "grange/internal/raft/transport/tls"
 )
 
 var (

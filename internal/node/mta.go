@@ -9,15 +9,15 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/api/admin"
-	"grange/internal/api/console"
-	"grange/internal/config"
-	"grange/internal/id"
-	"grange/internal/message"
-	"grange/internal/mta"
-	"grange/internal/mta/outbound"
-	"grange/internal/mta/resolver"
-	"grange/internal/mta/scan"
+	"grange/internal/admin"
+	"grange/internal/console"
+	"grange/internal/lib/id"
+	"grange/internal/mail/message"
+	"grange/internal/mail/mta"
+	"grange/internal/mail/mta/outbound"
+	"grange/internal/mail/mta/resolver"
+	"grange/internal/mail/mta/scan"
+	"grange/internal/node/config"
 )
 
 // openMTA makes what knows the mail addresses and moves mail. It costs nothing until it is started.

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"grange/internal/api/admin"
-	"grange/internal/cluster"
-	"grange/internal/format"
-	"grange/internal/id"
+	"grange/internal/admin"
+	"grange/internal/cluster/membership"
+	"grange/internal/lib/format"
+	"grange/internal/lib/id"
 )
 
 // nameBook has the names of the nodes for those who write to people.
@@ -20,7 +20,7 @@ type nameBook struct {
 }
 
 // followNames keeps the names of the catalog, and has this node named as soon as there are names.
-func (n *node) followNames(s *cluster.State) {
+func (n *node) followNames(s *membership.State) {
 	plain, withID := admin.Names{}, admin.Names{}
 	for _, other := range s.Nodes {
 		if other.Name != "" {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"grange/internal/api/admin"
+	"grange/internal/admin"
 )
 
 func TestPeopleCallNodesByTheirNames(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"log/slog"
 
-	"grange/internal/access"
-	"grange/internal/catalog"
+	"grange/internal/cluster/catalog"
+	"grange/internal/store/access"
 )
 
 // tellNewBuckets enters what this node's settings say of new buckets into the catalog, where all nodes read it: so all

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/s3sign"
+	"grange/internal/netx/s3sign"
 )
 
 // TestNewBucketsFollowTheSettingsFile: a bucket is made by what the settings say at that time, the one of the

@@ -17,49 +17,49 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"grange/internal/accesslog"
-	"grange/internal/alert"
-	"grange/internal/api/console"
-	signin "grange/internal/api/identity"
-	"grange/internal/api/imap"
-	"grange/internal/api/jmap"
-	"grange/internal/api/k2v"
-	"grange/internal/api/ldap"
-	"grange/internal/api/oidc"
 	"grange/internal/association"
-	"grange/internal/block/disk"
-	"grange/internal/block/remote"
-	"grange/internal/block/replicated"
 	"grange/internal/calendar"
 	"grange/internal/calendar/push"
-	"grange/internal/catalog"
-	"grange/internal/certificates"
-	"grange/internal/cluster"
-	"grange/internal/config"
-	"grange/internal/dnsprovider"
-	"grange/internal/dnszone"
+	"grange/internal/cluster/block/disk"
+	"grange/internal/cluster/block/remote"
+	"grange/internal/cluster/block/replicated"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/membership"
+	"grange/internal/cluster/rebalance"
+	"grange/internal/cluster/repair"
+	"grange/internal/cluster/replica"
+	"grange/internal/console"
+	"grange/internal/dns/dnsprovider"
+	"grange/internal/dns/dnszone"
 	"grange/internal/files"
-	"grange/internal/handover"
-	"grange/internal/history"
-	"grange/internal/kv"
-	"grange/internal/mailbox"
-	"grange/internal/mailbox/junk"
-	"grange/internal/mta"
-	"grange/internal/panics"
-	"grange/internal/password"
-	"grange/internal/people"
-	"grange/internal/portmap"
-	"grange/internal/quorum"
-	"grange/internal/raftgroup"
-	"grange/internal/repair"
-	"grange/internal/replica"
-	"grange/internal/seal"
-	"grange/internal/site"
-	"grange/internal/spool"
+	signin "grange/internal/identity/auth"
+	"grange/internal/identity/ldap"
+	"grange/internal/identity/oidc"
+	"grange/internal/identity/password"
+	"grange/internal/identity/people"
+	"grange/internal/lib/handover"
+	"grange/internal/lib/kv"
+	"grange/internal/lib/panics"
+	"grange/internal/lib/quorum"
+	"grange/internal/lib/seal"
+	"grange/internal/lib/spool"
+	"grange/internal/lib/trace"
+	"grange/internal/lib/watch"
+	"grange/internal/mail/imap"
+	"grange/internal/mail/jmap"
+	"grange/internal/mail/mailbox"
+	"grange/internal/mail/mailbox/junk"
+	"grange/internal/mail/mta"
+	"grange/internal/netx/portmap"
+	"grange/internal/node/config"
+	"grange/internal/ops/alert"
+	"grange/internal/ops/timeseries"
+	"grange/internal/raft/raftgroup"
+	"grange/internal/s3/k2v"
 	"grange/internal/store"
-	"grange/internal/surplus"
-	"grange/internal/trace"
-	"grange/internal/watch"
+	"grange/internal/store/accesslog"
+	"grange/internal/web/certificates"
+	"grange/internal/web/site"
 )
 
 // Options say what to run.
@@ -110,26 +110,26 @@ type node struct {
 	refusals   refusals
 	troubles   troubles
 	health     health
-	membership membership
+	membership expulsionWatch
 	keyWatch   keyWatch
 	growth     growth
 	alerts     *alert.Alerts
-	history    history.Recorder
+	history    timeseries.Recorder
 	unopened   unopened
 	clocks     *clocks
-	members    *cluster.Directory
+	members    *membership.Directory
 	groups     *raftgroup.Host
 	quorum     *quorum.Monitor
 	peerUp     chan struct{} // wakes watchQuorum
 	catalog    *catalog.Client
 	cluster    catalog.Cluster
-	staged     atomic.Pointer[cluster.Staged] // as it was computed last; nil: it was applied
-	blocks     *disk.Store                    // of this node
-	opened     atomic.Pointer[disk.Store]     // the same, for those that may come before it
-	ring       *seal.Ring                     // nil: none
-	shared     *replicated.Store              // of the whole cluster
+	staged     atomic.Pointer[membership.Staged] // as it was computed last; nil: it was applied
+	blocks     *disk.Store                       // of this node
+	opened     atomic.Pointer[disk.Store]        // the same, for those that may come before it
+	ring       *seal.Ring                        // nil: none
+	shared     *replicated.Store                 // of the whole cluster
 	remote     *remote.Client
-	driver     atomic.Pointer[cluster.Driver] // nil until this node is in the cluster
+	driver     atomic.Pointer[membership.Driver] // nil until this node is in the cluster
 	repair     atomic.Pointer[repair.Repair]
 	rumours    *rumours
 	changes    *watch.Hub
@@ -165,7 +165,7 @@ type node struct {
 	listenerFailures []listenerFailure
 	restart          func() // stops the node, and has Run return ErrRestart
 
-	keeper *surplus.Keeper // of blocks: what others rely on stays
+	keeper *rebalance.Keeper // of blocks: what others rely on stays
 
 	mta     *mta.MTA
 	stopMTA func() // nil: it does not run

@@ -7,8 +7,8 @@ import (
 	"os"
 	"slices"
 
-	"grange/internal/format"
-	"grange/internal/seal"
+	"grange/internal/lib/format"
+	"grange/internal/lib/seal"
 )
 
 // sealedKeyFormat is the oldest format of the cluster whose programs all read a sealed node-key.

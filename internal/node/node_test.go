@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/config"
-	"grange/internal/s3sign"
+	"grange/internal/admin"
+	"grange/internal/netx/s3sign"
+	"grange/internal/node/config"
 )
 
 const (

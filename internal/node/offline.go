@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"grange/internal/format"
-	"grange/internal/kv"
+	"grange/internal/lib/format"
+	"grange/internal/lib/kv"
 )
 
 // Offline is the data directory of a node that is down, opened for looking only.

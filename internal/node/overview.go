@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"strings"
 
-	"grange/internal/api/admin"
-	"grange/internal/api/s3"
-	"grange/internal/id"
-	"grange/internal/transport"
+	"grange/internal/admin"
+	"grange/internal/lib/id"
+	"grange/internal/raft/transport"
+	"grange/internal/s3"
 )
 
 const methodWorkers = "node/workers"

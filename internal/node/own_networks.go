@@ -5,7 +5,7 @@ import (
 	"net"
 	"net/netip"
 
-	"grange/internal/mta/resolver"
+	"grange/internal/mail/mta/resolver"
 )
 
 // sitePrefixBits is the IPv6 prefix that providers give to one home (RIPE-690).

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"grange/internal/config"
+	"grange/internal/node/config"
 )
 
 // pace holds what mends copies to a rate, in some hours of the day.

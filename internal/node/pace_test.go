@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"grange/internal/config"
+	"grange/internal/node/config"
 )
 
 func TestRepairKeepsItsRateInItsHoursOnly(t *testing.T) {

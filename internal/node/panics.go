@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/panics"
+	"grange/internal/admin"
+	"grange/internal/lib/panics"
 )
 
 // panicShownFor is how long the status mentions a recovered panic.

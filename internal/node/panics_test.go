@@ -19,9 +19,9 @@ import (
 	"github.com/pkg/sftp"
 	"golang.org/x/crypto/ssh"
 
-	"grange/internal/api/admin"
-	"grange/internal/config"
-	"grange/internal/panics/panicstest"
+	"grange/internal/admin"
+	"grange/internal/lib/panics/panicstest"
+	"grange/internal/node/config"
 )
 
 const (
@@ -193,23 +193,23 @@ func TestNodeSurvivesAPanicInEachFrontendAndWorker(t *testing.T) {
 		service, within string
 		probe           frontendProbe
 	}{
-		{"admin", "api/admin.", httpProbe("GET", "localhost", "/v1/people", "", "Authorization", "Bearer "+token)},
-		{"s3", "api/s3.", httpProbe("GET", "localhost", "/first/cat", "")},
-		{"s3", "api/sts.", signedProbe("sts", "POST", "/", "Action=GetCallerIdentity&Version=2011-06-15")},
-		{"k2v", "api/k2v.", signedProbe("k2v", "GET", "/first/a?sort_key=b", "")},
-		{"web", "api/web.", httpProbe("GET", "first.localhost", "/", "")},
-		{"console", "api/console.", httpProbe("POST", "localhost", "/login", "name=ada", "Content-Type", form)},
-		{"console", "api/oidc.", httpProbe("GET", "localhost", "/oauth/keys", "")},
-		{"console", "api/jmap.", httpProbe("GET", "localhost", "/.well-known/jmap", "", "Authorization", "Basic")},
-		{"console", "api/autoconfig.", httpProbe("GET", "localhost", autoconfig, "")},
-		{"dav", "api/dav.", httpProbe("PROPFIND", "localhost", "/files/", "", "Authorization", "Basic", "Depth", "1")},
-		{"sftp", "api/sftp.(*conn).config", sftpProbe},
-		{"sftp", "api/sftp.(*session)", sftpProbe},
-		{"imap", "api/imap.", lineProbe("", "* OK", "a AUTHENTICATE PLAIN "+panicLogin, "a OK")},
-		{"managesieve", "api/managesieve.", lineProbe("", "OK", `AUTHENTICATE "PLAIN" "`+panicLogin+`"`, "OK")},
-		{"smtp", "api/smtp.", lineProbe(append([]string{"", "220", "HELO localhost", "250"}, send...)...)},
-		{"lmtp", "api/smtp.", lineProbe(append([]string{"", "220", "LHLO localhost", "250 "}, send...)...)},
-		{"submission", "api/smtp.", lineProbe("", "220", "EHLO localhost", "250 ", "AUTH PLAIN "+panicLogin, "235")},
+		{"admin", "admin.", httpProbe("GET", "localhost", "/v1/people", "", "Authorization", "Bearer "+token)},
+		{"s3", "s3.", httpProbe("GET", "localhost", "/first/cat", "")},
+		{"s3", "s3/sts.", signedProbe("sts", "POST", "/", "Action=GetCallerIdentity&Version=2011-06-15")},
+		{"k2v", "s3/k2v.", signedProbe("k2v", "GET", "/first/a?sort_key=b", "")},
+		{"web", "web/static.", httpProbe("GET", "first.localhost", "/", "")},
+		{"console", "console.", httpProbe("POST", "localhost", "/login", "name=ada", "Content-Type", form)},
+		{"console", "identity/oidc.", httpProbe("GET", "localhost", "/oauth/keys", "")},
+		{"console", "mail/jmap.", httpProbe("GET", "localhost", "/.well-known/jmap", "", "Authorization", "Basic")},
+		{"console", "mail/autoconfig.", httpProbe("GET", "localhost", autoconfig, "")},
+		{"dav", "files/dav.", httpProbe("PROPFIND", "localhost", "/files/", "", "Authorization", "Basic", "Depth", "1")},
+		{"sftp", "files/sftp.(*conn).config", sftpProbe},
+		{"sftp", "files/sftp.(*session)", sftpProbe},
+		{"imap", "mail/imap.", lineProbe("", "* OK", "a AUTHENTICATE PLAIN "+panicLogin, "a OK")},
+		{"managesieve", "mail/managesieve.", lineProbe("", "OK", `AUTHENTICATE "PLAIN" "`+panicLogin+`"`, "OK")},
+		{"smtp", "mail/smtp.", lineProbe(append([]string{"", "220", "HELO localhost", "250"}, send...)...)},
+		{"lmtp", "mail/smtp.", lineProbe(append([]string{"", "220", "LHLO localhost", "250 "}, send...)...)},
+		{"submission", "mail/smtp.", lineProbe("", "220", "EHLO localhost", "250 ", "AUTH PLAIN "+panicLogin, "235")},
 		{"ldap", "api/ldap.", ldapProbe},
 		{"dns", "api/nameserver.", dnsProbe},
 	}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/api/admin"
+	"grange/internal/admin"
 )
 
 // A volunteer copies the directory of a stopped node, and puts the copy back after the node has confirmed more.

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/config"
-	"grange/internal/portmap"
-	"grange/internal/reach"
+	"grange/internal/admin"
+	"grange/internal/cluster/reach"
+	"grange/internal/netx/portmap"
+	"grange/internal/node/config"
 )
 
 // mappedServices may be opened at a router. The others take passwords in plain HTTP, or are for the local network.

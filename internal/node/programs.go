@@ -16,11 +16,11 @@ import (
 	"syscall"
 	"time"
 
-	"grange/internal/id"
-	"grange/internal/panics"
-	"grange/internal/route"
-	"grange/internal/route/proxy"
-	"grange/internal/transport"
+	"grange/internal/lib/id"
+	"grange/internal/lib/panics"
+	"grange/internal/netx/route"
+	"grange/internal/raft/transport"
+	"grange/internal/web/proxy"
 )
 
 // Programs beside grange, such as a chat, run in one home, at an address that means nothing in the others. So a node

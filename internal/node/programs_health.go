@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/id"
-	"grange/internal/panics"
-	"grange/internal/transport"
+	"grange/internal/admin"
+	"grange/internal/lib/id"
+	"grange/internal/lib/panics"
+	"grange/internal/raft/transport"
 )
 
 // programHealth is how a program is, as nodes tell each other.

@@ -17,14 +17,14 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/id"
-	"grange/internal/route"
-	"grange/internal/route/proxy"
-	"grange/internal/transport"
-	"grange/internal/transport/mem"
-	tlsnet "grange/internal/transport/tls"
-	"grange/internal/transport/transporttest"
+	"grange/internal/admin"
+	"grange/internal/lib/id"
+	"grange/internal/netx/route"
+	"grange/internal/raft/transport"
+	"grange/internal/raft/transport/mem"
+	tlsnet "grange/internal/raft/transport/tls"
+	"grange/internal/raft/transport/transporttest"
+	"grange/internal/web/proxy"
 )
 
 const chat = "chat.example.org"

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"time"
 
-	"grange/internal/catalog"
-	"grange/internal/format"
-	"grange/internal/repair"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/repair"
+	"grange/internal/lib/format"
 )
 
 const (

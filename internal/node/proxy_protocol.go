@@ -8,8 +8,8 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"grange/internal/config"
-	"grange/internal/proxyprotocol"
+	"grange/internal/netx/proxyprotocol"
+	"grange/internal/node/config"
 )
 
 // behindRelay makes a listener expect the PROXY protocol from the addresses of public.proxy_protocol_from. The admin

@@ -6,10 +6,10 @@ import (
 	"net/http"
 	"time"
 
-	"grange/internal/api/exchange"
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/quorum"
+	"grange/internal/cluster/catalog"
+	"grange/internal/lib/id"
+	"grange/internal/lib/quorum"
+	"grange/internal/netx/exchange"
 )
 
 // newQuorumMonitor makes the monitor that watchQuorum feeds.

@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"grange/internal/catalog"
-	"grange/internal/handover"
-	"grange/internal/id"
-	"grange/internal/reach"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/reach"
+	"grange/internal/lib/handover"
+	"grange/internal/lib/id"
 )
 
 // syncTimeout is how long a start or a stop waits for the other nodes to hear of it.

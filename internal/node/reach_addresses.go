@@ -13,11 +13,11 @@ import (
 	"slices"
 	"time"
 
-	"grange/internal/address"
-	"grange/internal/config"
-	"grange/internal/format"
-	"grange/internal/id"
-	"grange/internal/reach"
+	"grange/internal/cluster/reach"
+	"grange/internal/lib/format"
+	"grange/internal/lib/id"
+	"grange/internal/node/config"
+	"grange/internal/raft/address"
 )
 
 const (

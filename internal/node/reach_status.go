@@ -12,10 +12,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/api/admin"
-	"grange/internal/config"
-	"grange/internal/mta"
-	"grange/internal/reach"
+	"grange/internal/admin"
+	"grange/internal/cluster/reach"
+	"grange/internal/mail/mta"
+	"grange/internal/node/config"
 )
 
 // The services that a kind of name needs. The mail host needs HTTPS too: MTA-STS and the autoconfiguration of mail

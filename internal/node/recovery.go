@@ -11,13 +11,13 @@ import (
 	"slices"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/cluster"
-	"grange/internal/id"
-	"grange/internal/kv"
-	"grange/internal/raftgroup"
-	"grange/internal/raftgroup/core"
-	"grange/internal/transport"
+	"grange/internal/admin"
+	"grange/internal/cluster/membership"
+	"grange/internal/lib/id"
+	"grange/internal/lib/kv"
+	"grange/internal/raft/raftgroup"
+	"grange/internal/raft/raftgroup/core"
+	"grange/internal/raft/transport"
 )
 
 // A cluster whose majority is lost for good goes on in three steps, each of which may be interrupted:
@@ -51,10 +51,10 @@ var recoveryKey = kv.NodeSpace().Key([]byte{'v'})
 
 // storedRecovery is a plan with how far this node is.
 type storedRecovery struct {
-	Version  int              `json:"version"`
-	Plan     cluster.Recovery `json:"plan"`
-	Approved bool             `json:"approved"` // all others have it, too
-	Applied  bool             `json:"applied"`  // to the replicas here; the catalog is to be told
+	Version  int                 `json:"version"`
+	Plan     membership.Recovery `json:"plan"`
+	Approved bool                `json:"approved"` // all others have it, too
+	Applied  bool                `json:"applied"`  // to the replicas here; the catalog is to be told
 }
 
 func (n *node) readRecovery() (r storedRecovery, ok bool, err error) {
@@ -103,7 +103,7 @@ func (n *node) applyRecovery(ctx context.Context) error {
 	b := n.meta.NewWriteBatch()
 	defer func() { _ = b.Close() }()
 	for _, g := range stored {
-		kept := slices.ContainsFunc(r.Plan.Kept, func(k cluster.RecoveredReplica) bool {
+		kept := slices.ContainsFunc(r.Plan.Kept, func(k membership.RecoveredReplica) bool {
 			return k.Group == g &&
 				k.Node == n.dir.node
 		})
@@ -130,8 +130,8 @@ func (n *node) applyRecovery(ctx context.Context) error {
 	return nil
 }
 
-func (n *node) keepsCatalog(r cluster.Recovery) bool {
-	return slices.ContainsFunc(r.Kept, func(k cluster.RecoveredReplica) bool {
+func (n *node) keepsCatalog(r membership.Recovery) bool {
+	return slices.ContainsFunc(r.Kept, func(k membership.RecoveredReplica) bool {
 		return k.Group == id.SystemGroup &&
 			k.Node == n.dir.node
 	})
@@ -177,7 +177,7 @@ func (n *node) recoverCatalog(ctx context.Context, r storedRecovery) error {
 
 // surveyWhenSure is survey for a node that may have lost its majority, or started, only seconds ago. It waits until the
 // catalog has answered, or no leader was heard for silentMin.
-func (n *node) surveyWhenSure(ctx context.Context) (cluster.Survivor, error) {
+func (n *node) surveyWhenSure(ctx context.Context) (membership.Survivor, error) {
 	tick := time.NewTicker(raftgroup.DefaultTick)
 	defer tick.Stop()
 	for end := time.Now().Add(sureWithin); time.Now().Before(end) && n.doubtsMajority(ctx); {
@@ -199,7 +199,7 @@ func (n *node) doubtsMajority(ctx context.Context) bool {
 }
 
 // survey tells what this node could go on from. It is refused while there is a majority.
-func (n *node) survey(ctx context.Context) (s cluster.Survivor, err error) {
+func (n *node) survey(ctx context.Context) (s membership.Survivor, err error) {
 	s.Node, s.UpTo = n.dir.node, n.upToDate.until().UTC().Truncate(time.Second)
 	for _, g := range n.groups.Groups() {
 		status, err := n.groups.Status(ctx, g)
@@ -214,7 +214,7 @@ func (n *node) survey(ctx context.Context) (s cluster.Survivor, err error) {
 				s.Node.Short(), int(silentMin.Seconds()))
 		}
 		if status.Applied > 0 {
-			s.Replicas = append(s.Replicas, cluster.StoredReplica{
+			s.Replicas = append(s.Replicas, membership.StoredReplica{
 				Group: g, Replica: status.Replica, LastTerm: status.LastTerm, Last: status.Last,
 			})
 		}
@@ -291,14 +291,14 @@ func (c clusterAPI) Recovery(ctx context.Context) (admin.Recovery, error) {
 	return view, err
 }
 
-func (c clusterAPI) planRecovery(ctx context.Context) (cluster.Recovery, admin.Recovery, error) {
+func (c clusterAPI) planRecovery(ctx context.Context) (membership.Recovery, admin.Recovery, error) {
 	n := c.n
 	view := admin.Recovery{ReadsStale: n.quorum.AllReads(), Left: []admin.Survivor{}, Lost: []admin.LostNode{}}
 	own, err := n.surveyWhenSure(ctx)
 	if err != nil {
-		return cluster.Recovery{}, view, &admin.Error{Code: admin.InUse, Message: err.Error()}
+		return membership.Recovery{}, view, &admin.Error{Code: admin.InUse, Message: err.Error()}
 	}
-	survivors := []cluster.Survivor{own}
+	survivors := []membership.Survivor{own}
 	s := n.members.State()
 	for _, other := range n.members.Members() {
 		if other == n.dir.node || !n.rpc.Up(other) {
@@ -307,19 +307,19 @@ func (c clusterAPI) planRecovery(ctx context.Context) (cluster.Recovery, admin.R
 		ctx, cancel := context.WithTimeout(ctx, sureWithin)
 		raw, err := n.rpc.Call(ctx, other, methodSurvey, nil)
 		cancel()
-		var left cluster.Survivor
+		var left membership.Survivor
 		if err == nil {
 			err = json.Unmarshal(raw, &left)
 		}
 		if err != nil {
-			return cluster.Recovery{}, view, &admin.Error{
+			return membership.Recovery{}, view, &admin.Error{
 				Code:    admin.InUse,
 				Message: fmt.Sprintf("node %s is up, and does not take part: %v", other.Short(), err),
 			}
 		}
 		survivors = append(survivors, left)
 	}
-	plan, err := cluster.PlanRecovery(s, survivors)
+	plan, err := membership.PlanRecovery(s, survivors)
 	if err != nil {
 		view.Problem = problemText(err)
 	}

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/id"
-	tlsnet "grange/internal/transport/tls"
+	"grange/internal/admin"
+	"grange/internal/lib/id"
+	tlsnet "grange/internal/raft/transport/tls"
 )
 
 const (

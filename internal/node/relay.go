@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/id"
-	"grange/internal/transport"
+	"grange/internal/lib/id"
+	"grange/internal/raft/transport"
 )
 
 // Lines between homes do not fail only with a whole home: a route between two of them can be gone while a third reaches

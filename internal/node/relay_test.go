@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"grange/internal/id"
+	"grange/internal/lib/id"
 )
 
 func TestWhatIsPassedOnComesOutAsItWentIn(t *testing.T) {

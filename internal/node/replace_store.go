@@ -11,13 +11,13 @@ import (
 	"path/filepath"
 	"strings"
 
-	"grange/internal/api/admin"
-	"grange/internal/catalog"
-	"grange/internal/cluster"
-	"grange/internal/config"
-	"grange/internal/people"
+	"grange/internal/admin"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/membership"
+	"grange/internal/identity/people"
+	"grange/internal/lib/textfile"
+	"grange/internal/node/config"
 	"grange/internal/store"
-	"grange/internal/textfile"
 )
 
 // A package starts the node when it is installed, so a machine that is to join has made a store of its own by then.
@@ -63,15 +63,15 @@ func (c configAPI) ReplaceStore(ctx context.Context) error {
 	return nil
 }
 
-func invitationOf(l *config.Loaded) (cluster.Token, error) {
-	if l.Join == "" || cluster.IsToken(l.Join) {
-		return cluster.ParseToken(l.Join)
+func invitationOf(l *config.Loaded) (membership.Token, error) {
+	if l.Join == "" || membership.IsToken(l.Join) {
+		return membership.ParseToken(l.Join)
 	}
 	text, err := textfile.ReadSecret(l.Join)
 	if err != nil {
-		return cluster.Token{}, err
+		return membership.Token{}, err
 	}
-	return cluster.ParseToken(strings.TrimSpace(string(text)))
+	return membership.ParseToken(strings.TrimSpace(string(text)))
 }
 
 // storeUse says why the store may hold something; empty: it holds nothing. Whatever is stored belongs to an account

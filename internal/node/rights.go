@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"strings"
 
-	"grange/internal/block/remote"
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/reach"
+	"grange/internal/cluster/block/remote"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/reach"
+	"grange/internal/lib/id"
 )
 
 // deciders are the calls that only nodes may make which store blocks or vote; see cluster.State.Decides and "Who can

@@ -9,15 +9,15 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"grange/internal/api/admin"
-	"grange/internal/block/remote"
-	"grange/internal/catalog"
-	"grange/internal/catalog/catalogpb"
-	"grange/internal/id"
-	"grange/internal/raftgroup/grouppb"
-	"grange/internal/reach"
-	"grange/internal/transport"
-	tlsnet "grange/internal/transport/tls"
+	"grange/internal/admin"
+	"grange/internal/cluster/block/remote"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/catalog/catalogpb"
+	"grange/internal/cluster/reach"
+	"grange/internal/lib/id"
+	"grange/internal/raft/raftgroup/grouppb"
+	"grange/internal/raft/transport"
+	tlsnet "grange/internal/raft/transport/tls"
 )
 
 // impostor speaks with the cluster in the name of a member, and says what it likes.

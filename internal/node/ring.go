@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"grange/internal/seal"
-	"grange/internal/textfile"
+	"grange/internal/lib/seal"
+	"grange/internal/lib/textfile"
 )
 
 // openRing reads the keys that objects are encrypted with, if the node was given some.

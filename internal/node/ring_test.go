@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"grange/internal/seal"
+	"grange/internal/lib/seal"
 )
 
 // writeKeys writes a key file.

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/catalog"
-	"grange/internal/cluster"
-	"grange/internal/id"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/membership"
+	"grange/internal/lib/id"
 )
 
 const (
@@ -88,7 +88,7 @@ func (r *rolledBack) replace(ctx context.Context, g id.Group, replica id.Replica
 	if r.n.dir.systemReplica() != replica && r.n.dir.systemReplica() != 0 {
 		return nil // it was given already, and waits until the old one is let go
 	}
-	w, err := cluster.Rejoin(ctx, r.n.rpc, r.n.members, r.n.dir.node, replica)
+	w, err := membership.Rejoin(ctx, r.n.rpc, r.n.members, r.n.dir.node, replica)
 	if err != nil {
 		return err
 	}

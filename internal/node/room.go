@@ -10,8 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/dustin/go-humanize"
 
-	"grange/internal/ballast"
-	"grange/internal/id"
+	"grange/internal/lib/ballast"
+	"grange/internal/lib/id"
 )
 
 const (

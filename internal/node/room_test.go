@@ -7,7 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"grange/internal/id"
+	"grange/internal/lib/id"
 )
 
 func TestMetadataDiskKeepsItsReserveAndRecovers(t *testing.T) {

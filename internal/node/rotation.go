@@ -10,14 +10,14 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/catalog"
-	"grange/internal/format"
-	"grange/internal/id"
-	"grange/internal/phrase"
+	"grange/internal/admin"
+	"grange/internal/cluster/catalog"
+	"grange/internal/lib/format"
+	"grange/internal/lib/id"
+	"grange/internal/lib/phrase"
+	"grange/internal/lib/worker"
 	"grange/internal/store"
 	"grange/internal/store/record"
-	"grange/internal/worker"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"grange/internal/api/admin"
-	"grange/internal/format"
-	"grange/internal/seal"
+	"grange/internal/admin"
+	"grange/internal/lib/format"
+	"grange/internal/lib/seal"
 )
 
 func keyFilePath(variable string) string { return variable[strings.IndexByte(variable, '=')+1:] }

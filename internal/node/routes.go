@@ -13,12 +13,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/api/admin"
-	"grange/internal/catalog"
-	"grange/internal/cluster"
-	"grange/internal/config"
-	"grange/internal/route"
-	"grange/internal/route/proxy"
+	"grange/internal/admin"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/membership"
+	"grange/internal/netx/route"
+	"grange/internal/node/config"
+	"grange/internal/web/proxy"
 )
 
 // startRoutes follows the routes of the catalog.
@@ -41,7 +41,7 @@ func (n *node) startRoutes(context.Context) error {
 	})
 	n.rpc.methods.HandleStreams(n.routes.streams())
 	n.rpc.methods.Handle(n.routes.calls())
-	n.members.Watch(func(*cluster.State) { n.readRoutes() })
+	n.members.Watch(func(*membership.State) { n.readRoutes() })
 	context.AfterFunc(n.stopping, n.routes.Drain)
 	n.run("health of other programs", restartAfterPanic("route health check", n.routes.Run))
 	return nil

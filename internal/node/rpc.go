@@ -13,16 +13,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"grange/internal/address"
-	"grange/internal/block/remote"
-	"grange/internal/cluster"
-	"grange/internal/id"
-	"grange/internal/raftgroup"
-	"grange/internal/repair"
-	"grange/internal/replica"
-	"grange/internal/transport"
-	"grange/internal/transport/lan"
-	tlsnet "grange/internal/transport/tls"
+	"grange/internal/cluster/block/remote"
+	"grange/internal/cluster/membership"
+	"grange/internal/cluster/repair"
+	"grange/internal/cluster/replica"
+	"grange/internal/lib/id"
+	"grange/internal/raft/address"
+	"grange/internal/raft/raftgroup"
+	"grange/internal/raft/transport"
+	"grange/internal/raft/transport/lan"
+	tlsnet "grange/internal/raft/transport/tls"
 )
 
 // rpc is this node's end of the network between the nodes. The parts that send through it are built before it can run,
@@ -42,7 +42,7 @@ var (
 	_ transport.Caller       = (*rpc)(nil)
 	_ transport.StreamCaller = (*rpc)(nil)
 	_ transport.Connector    = (*rpc)(nil)
-	_ cluster.Links          = (*rpc)(nil)
+	_ membership.Links       = (*rpc)(nil)
 )
 
 // Send queues a frame: see transport.Sender.
@@ -90,7 +90,7 @@ func (r *rpc) Connect(
 	return nil, nil, transport.ErrUnreachable
 }
 
-// Up tells whether the node can be reached: see cluster.Links.
+// Up tells whether the node can be reached: see membership.Links.
 func (r *rpc) Up(n id.Node) bool {
 	node := r.node.Load()
 	if node == nil {
@@ -103,7 +103,7 @@ func (r *rpc) Up(n id.Node) bool {
 // sure tells whether the node can be reached, and gave a sign of life just now.
 func (r *rpc) sure(n id.Node) bool { return r.Up(n) && r.node.Load().Silent(n) < relayDoubt }
 
-// RTT is the measured round trip to the node: see cluster.Links.
+// RTT is the measured round trip to the node: see membership.Links.
 func (r *rpc) RTT(n id.Node) time.Duration {
 	node := r.node.Load()
 	if node == nil {
@@ -230,7 +230,7 @@ func (n *node) startTransport(clusterID [16]byte) error {
 		},
 		Lowest: func() uint16 { return uint16(n.members.State().Cluster.Format) },
 		May:    n.may, Methods: &n.rpc.methods, Errors: errorCodes(),
-		Join:   cluster.Admit(n.catalog, n.members, n.inviter()),
+		Join:   membership.Admit(n.catalog, n.members, n.inviter()),
 		Events: n.rpcEvents(), Tracer: n.tracer, Logger: n.log,
 		StrangerBytes: n.budget.strangers / 4,
 	})
@@ -240,12 +240,12 @@ func (n *node) startTransport(clusterID [16]byte) error {
 	n.rpc.methods.Handle(n.groups.Handlers())
 	n.rpc.methods.HandleStreams(n.groups.Streams())
 	n.rpc.methods.Handle(map[string]transport.Handler{methodLed: n.serveLed, methodMeet: n.meet.serve})
-	n.rpc.methods.Handle(cluster.RejoinHandlers(n.catalog, n.members))
+	n.rpc.methods.Handle(membership.RejoinHandlers(n.catalog, n.members))
 	n.rpc.methods.Handle(n.recoveryHandlers())
 	n.rpc.methods.Handle(n.welcomeHandlers())
 	n.rpc.node.Store(t)
 	n.members.SetLinks(n.rpc)
-	n.members.Watch(func(*cluster.State) { t.PeersChanged() })
+	n.members.Watch(func(*membership.State) { t.PeersChanged() })
 	n.rpc.relays.may = n.may
 	n.rpc.methods.Handle(n.rpc.relays.handlers())
 	n.run("connections to other nodes", func(context.Context) error { return t.Run(n.linked, relayed{n.groups, n}) })
@@ -261,7 +261,7 @@ func errorCodes() transport.ErrorCodes {
 
 // peers are the members of the cluster as the transport asks for them.
 type peers struct {
-	members *cluster.Directory
+	members *membership.Directory
 	book    *address.Book
 }
 

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/config"
-	"grange/internal/textfile"
+	"grange/internal/lib/textfile"
+	"grange/internal/node/config"
 )
 
 // ErrNotRunning reports a data directory in which no node runs.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"grange/internal/api/admin"
+	"grange/internal/admin"
 )
 
 func keyFile(t *testing.T, keys ...string) string {

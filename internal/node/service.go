@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/config"
+	"grange/internal/node/config"
 )
 
 // service is what clients of one kind find at a listener of this node. Each has a file service_NAME.go with a method

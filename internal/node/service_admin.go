@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"sync/atomic"
 
-	"grange/internal/api/admin"
-	"grange/internal/catalog"
+	"grange/internal/admin"
+	"grange/internal/cluster/catalog"
 )
 
 // adminAPI is the handler of the admin API: one that tells why the node cannot start yet, and later the whole API.

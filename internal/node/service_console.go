@@ -11,12 +11,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/api/console"
-	signin "grange/internal/api/identity"
-	"grange/internal/api/oidc"
-	"grange/internal/config"
-	"grange/internal/history"
-	"grange/internal/people"
+	"grange/internal/console"
+	signin "grange/internal/identity/auth"
+	"grange/internal/identity/oidc"
+	"grange/internal/identity/people"
+	"grange/internal/node/config"
+	"grange/internal/ops/timeseries"
 )
 
 // consoleService shows people the pages for their account.
@@ -131,9 +131,9 @@ func (n *node) consoleEvents() console.Events {
 			switch {
 			case strings.HasPrefix(e.Page, "GET /cluster"): // looking at the load is none
 			case strings.HasPrefix(e.Page, "GET "):
-				n.history.Observe(history.Request{Status: e.Status, Bytes: e.Sent, Took: e.Duration})
+				n.history.Observe(timeseries.Request{Status: e.Status, Bytes: e.Sent, Took: e.Duration})
 			default: // uploads and passwords take their time
-				n.history.Observe(history.Request{Status: e.Status, Bytes: e.Sent})
+				n.history.Observe(timeseries.Request{Status: e.Status, Bytes: e.Sent})
 			}
 			requests.WithLabelValues(e.Page, strconv.Itoa(e.Status)).Inc()
 			seconds.Observe(e.Duration.Seconds())

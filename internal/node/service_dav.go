@@ -9,13 +9,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/api/console"
-	"grange/internal/api/dav"
-	"grange/internal/api/dav/caldav"
-	"grange/internal/api/dav/webdav"
-	signin "grange/internal/api/identity"
-	"grange/internal/config"
-	"grange/internal/history"
+	"grange/internal/calendar/caldav"
+	"grange/internal/console"
+	"grange/internal/files/dav"
+	"grange/internal/files/webdav"
+	signin "grange/internal/identity/auth"
+	"grange/internal/node/config"
+	"grange/internal/ops/timeseries"
 )
 
 // davService has files, calendars and contacts for phones and desktops.
@@ -72,7 +72,7 @@ func (n *node) davEvents() func(dav.RequestEnd) {
 	n.metrics.registry.MustRegister(requests, seconds)
 	return func(e dav.RequestEnd) {
 		if e.Status != http.StatusInsufficientStorage { // a full account is no fault of the node
-			n.history.Observe(history.Request{Status: e.Status, Bytes: e.Sent}) // not timed: files take their time
+			n.history.Observe(timeseries.Request{Status: e.Status, Bytes: e.Sent}) // not timed: files take their time
 		}
 		requests.WithLabelValues(e.Mount, e.Method, strconv.Itoa(e.Status)).Inc()
 		seconds.WithLabelValues(e.Method).Observe(e.Duration.Seconds())

@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/api/nameserver"
+	"grange/internal/dns/nameserver"
 )
 
 // dnsService is the authoritative name server. The frontend has its TCP listener; listenDNS adds the UDP socket.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/api/imap"
+	"grange/internal/mail/imap"
 )
 
 // imapService lets members' programs read mail.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/api/k2v"
-	"grange/internal/api/longpoll"
-	"grange/internal/history"
+	"grange/internal/netx/longpoll"
+	"grange/internal/ops/timeseries"
+	"grange/internal/s3/k2v"
 )
 
 // k2vService is the key-value API.
@@ -43,7 +43,7 @@ func (n *node) k2vEvents() k2v.Events {
 	n.metrics.registry.MustRegister(requests, seconds)
 	return k2v.Events{
 		RequestEnded: func(e k2v.RequestEnd) {
-			n.history.Observe(history.Request{Status: e.Status}) // not timed: many wait for a change
+			n.history.Observe(timeseries.Request{Status: e.Status}) // not timed: many wait for a change
 			operation := e.Operation
 			if operation == "" {
 				operation = "unknown"

@@ -8,8 +8,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/api/ldap"
-	"grange/internal/config"
+	"grange/internal/identity/ldap"
+	"grange/internal/node/config"
 )
 
 // ldapService tells other programs who people are, and whether their passwords are right.

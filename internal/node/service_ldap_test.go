@@ -9,8 +9,8 @@ import (
 
 	client "github.com/go-ldap/ldap/v3"
 
-	"grange/internal/api/ldap"
-	"grange/internal/config"
+	"grange/internal/identity/ldap"
+	"grange/internal/node/config"
 )
 
 // onlyAda is a directory with one person, who may sign in with any password.

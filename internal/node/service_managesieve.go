@@ -1,6 +1,6 @@
 package node
 
-import "grange/internal/api/managesieve"
+import "grange/internal/mail/managesieve"
 
 // manageSieveService lets mail programs keep people's Sieve scripts.
 func (n *node) manageSieveService() service {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/api/s3"
-	"grange/internal/api/sts"
-	"grange/internal/history"
+	"grange/internal/ops/timeseries"
+	"grange/internal/s3"
+	"grange/internal/s3/sts"
 )
 
 // s3Service is the S3 API, and STS at the same address.
@@ -56,7 +56,7 @@ func (n *node) s3Events() s3.Events {
 		RequestBegan: inFlight.Inc,
 		RequestEnded: func(e s3.RequestEnd) {
 			inFlight.Dec()
-			n.history.Observe(history.Request{Status: e.Status, Bytes: e.Received + e.Sent, Took: e.Duration})
+			n.history.Observe(timeseries.Request{Status: e.Status, Bytes: e.Received + e.Sent, Took: e.Duration})
 			operation := e.Operation
 			if operation == "" {
 				operation = "unknown"

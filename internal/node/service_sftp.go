@@ -8,8 +8,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/crypto/ssh"
 
-	"grange/internal/api/console"
-	"grange/internal/api/sftp"
+	"grange/internal/console"
+	"grange/internal/files/sftp"
 )
 
 // sftpService has people's files for those who publish by SFTP.

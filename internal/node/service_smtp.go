@@ -1,8 +1,8 @@
 package node
 
 import (
-	"grange/internal/api/smtp"
-	"grange/internal/config"
+	"grange/internal/mail/smtp"
+	"grange/internal/node/config"
 )
 
 // smtpService takes mail from other servers.

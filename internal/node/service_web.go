@@ -9,9 +9,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/api/web"
-	"grange/internal/config"
-	"grange/internal/history"
+	"grange/internal/node/config"
+	"grange/internal/ops/timeseries"
+	"grange/internal/web/static"
 )
 
 // webService shows the members' sites, and leads to the other programs of the association. Where the node does so over
@@ -54,7 +54,7 @@ func (n *node) openWeb(context.Context) error {
 		return err
 	}
 	if n.c.WebListen != config.Off || n.c.WebTLSListen != config.Off {
-		n.web = n.led(n.routed(n.certificates.HSTS(web.New(web.Options{
+		n.web = n.led(n.routed(n.certificates.HSTS(static.New(static.Options{
 			Store: n.store, Sites: n.sites, Contact: n.c.WebContact, Logger: n.log, RequestsMax: n.budget.requests,
 			Region: n.c.Region, StrictRegion: n.c.StrictRegion, People: n.people, Trusted: n.trusted,
 			Memory: n.budget.pages, Events: n.webEvents(), Tracer: n.tracer,
@@ -64,7 +64,7 @@ func (n *node) openWeb(context.Context) error {
 }
 
 // webEvents makes metrics and logs of what the sites tell.
-func (n *node) webEvents() web.Events {
+func (n *node) webEvents() static.Events {
 	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "grange_web_requests_total", Help: "Requests to sites that were answered, by status.",
 	}, []string{"status"})
@@ -76,9 +76,9 @@ func (n *node) webEvents() web.Events {
 		Name: "grange_web_sent_bytes_total", Help: "Bytes of contents that were sent to visitors of sites.",
 	})
 	n.metrics.registry.MustRegister(requests, seconds, sent)
-	return web.Events{
-		RequestEnded: func(e web.RequestEnd) {
-			n.history.Observe(history.Request{Status: e.Status, Bytes: e.Sent, Took: e.Duration})
+	return static.Events{
+		RequestEnded: func(e static.RequestEnd) {
+			n.history.Observe(timeseries.Request{Status: e.Status, Bytes: e.Sent, Took: e.Duration})
 			requests.WithLabelValues(strconv.Itoa(e.Status)).Inc()
 			seconds.Observe(e.Duration.Seconds())
 			sent.Add(float64(e.Sent))

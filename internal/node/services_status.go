@@ -1,8 +1,8 @@
 package node
 
 import (
-	"grange/internal/api/admin"
-	"grange/internal/config"
+	"grange/internal/admin"
+	"grange/internal/node/config"
 )
 
 // serviceStatus lists the services that are set up, as far as this node's settings and its replica of the catalog tell.

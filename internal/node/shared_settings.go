@@ -9,13 +9,13 @@ import (
 	"strings"
 	"sync"
 
-	"grange/internal/api/admin"
-	"grange/internal/cluster"
-	"grange/internal/config"
+	"grange/internal/admin"
+	"grange/internal/cluster/membership"
+	"grange/internal/node/config"
 )
 
 // sharedSettings are this node's settings that must agree with those of the others.
-func (n *node) sharedSettings() *cluster.SharedSettings {
+func (n *node) sharedSettings() *membership.SharedSettings {
 	c := &n.c
 	values := map[string]string{"alert.delay": c.AlertDelay.String()}
 	for _, s := range []struct {
@@ -34,11 +34,11 @@ func (n *node) sharedSettings() *cluster.SharedSettings {
 			values[s.name] = s.value
 		}
 	}
-	return &cluster.SharedSettings{Keys: keyIDs(n.ring), KeyEpoch: n.dir.keyEpoch(), Values: values}
+	return &membership.SharedSettings{Keys: keyIDs(n.ring), KeyEpoch: n.dir.keyEpoch(), Values: values}
 }
 
 // warnOfDifferences logs the settings in which a node that has just joined differs from the one that invited it.
-func (n *node) warnOfDifferences(ctx context.Context, inviter *cluster.SharedSettings) {
+func (n *node) warnOfDifferences(ctx context.Context, inviter *membership.SharedSettings) {
 	if inviter == nil {
 		return
 	}
@@ -52,7 +52,7 @@ func (n *node) warnOfDifferences(ctx context.Context, inviter *cluster.SharedSet
 
 // memberSettings are the shared settings of every member that is not blocked, by node id. The value is nil for a node
 // that did not answer or runs an older program.
-type memberSettings map[string]*cluster.SharedSettings
+type memberSettings map[string]*membership.SharedSettings
 
 // askSettings asks all members for their shared settings.
 func (n *node) askSettings(ctx context.Context) memberSettings {

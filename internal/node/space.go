@@ -12,9 +12,9 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"grange/internal/api/admin"
-	"grange/internal/kv"
-	"grange/internal/phrase"
+	"grange/internal/admin"
+	"grange/internal/lib/kv"
+	"grange/internal/lib/phrase"
 )
 
 const (

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/id"
-	"grange/internal/layout"
+	"grange/internal/admin"
+	"grange/internal/cluster/layout"
+	"grange/internal/lib/id"
 )
 
 func TestTheDayOnWhichADiskIsFullFollowsFromTheLastDays(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/phrase"
-	"grange/internal/worker"
+	"grange/internal/admin"
+	"grange/internal/lib/phrase"
+	"grange/internal/lib/worker"
 )
 
 // status gathers what GET /v1/status tells.

@@ -7,15 +7,15 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"grange/internal/catalog"
-	"grange/internal/surplus"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/rebalance"
 )
 
 // amplePart is the part of a disk, one in so many, that must be free for copies to stay that others have taken over.
 const amplePart = 5
 
-func (n *node) newSurplus() *surplus.Worker {
-	return surplus.New(surplus.Options{
+func (n *node) newSurplus() *rebalance.Worker {
+	return rebalance.New(rebalance.Options{
 		Self: n.dir.node, Keeper: n.keeper,
 		Known: func() catalog.Layout { return n.members.State().Layout() },
 		Newest: func(ctx context.Context) (catalog.Layout, error) {

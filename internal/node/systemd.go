@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/handover"
-	"grange/internal/id"
+	"grange/internal/lib/handover"
+	"grange/internal/lib/id"
 )
 
 const (

@@ -7,12 +7,12 @@ import (
 	"log/slog"
 	"time"
 
-	"grange/internal/block/disk"
-	"grange/internal/id"
-	"grange/internal/kv"
-	"grange/internal/lifecycle"
+	"grange/internal/cluster/block/disk"
+	"grange/internal/lib/id"
+	"grange/internal/lib/kv"
+	"grange/internal/lib/worker"
 	"grange/internal/store"
-	"grange/internal/worker"
+	"grange/internal/store/lifecycle"
 )
 
 const (

@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"grange/internal/trace"
+	"grange/internal/lib/trace"
 )
 
 // startTraces prepares to tell the collector, if there is one, what requests spend their time on.

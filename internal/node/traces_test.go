@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"grange/internal/trace/tracetest"
+	"grange/internal/lib/trace/tracetest"
 )
 
 // tree is the spans of one trace by their ids.

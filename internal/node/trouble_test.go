@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/config"
-	"grange/internal/id"
-	tlsnet "grange/internal/transport/tls"
+	"grange/internal/lib/id"
+	"grange/internal/node/config"
+	tlsnet "grange/internal/raft/transport/tls"
 )
 
 // waitForProblem waits until the status of the node has a problem with these words.

@@ -3,7 +3,7 @@ package node
 import (
 	"cmp"
 
-	"grange/internal/api/admin"
+	"grange/internal/admin"
 )
 
 // trustShare is the part of its disk, one in so many, that a witness fills with copies in trust unless its settings say

@@ -7,8 +7,8 @@ import (
 	"net"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/config"
+	"grange/internal/admin"
+	"grange/internal/node/config"
 )
 
 // listenerFailure is a service that the node runs without.

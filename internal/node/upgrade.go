@@ -6,16 +6,16 @@ import (
 	"log/slog"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/catalog"
-	"grange/internal/cluster"
-	"grange/internal/format"
-	"grange/internal/id"
+	"grange/internal/admin"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/membership"
+	"grange/internal/lib/format"
+	"grange/internal/lib/id"
 )
 
 // keepFormat notes the cluster's format in the data directory, so that a program which is too old for it does not start
 // there, and brings node-key into the form that goes with it.
-func (n *node) keepFormat(s *cluster.State) {
+func (n *node) keepFormat(s *membership.State) {
 	err := n.dir.raiseFormat(s.Cluster.Format)
 	if err == nil && s.Cluster.Format > 0 {
 		err = n.dir.settleKey()
@@ -48,7 +48,7 @@ func (c clusterAPI) Upgrade(ctx context.Context) (admin.Upgrade, error) {
 		})
 	}
 	if s.Readable() > s.Cluster.Format {
-		left, err := cluster.BackFor(c.n.catalog.View(), s)
+		left, err := membership.BackFor(c.n.catalog.View(), s)
 		if err != nil {
 			return admin.Upgrade{}, err
 		}

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/id"
-	"grange/internal/kv"
-	"grange/internal/raftgroup"
-	"grange/internal/raftgroup/core"
+	"grange/internal/lib/id"
+	"grange/internal/lib/kv"
+	"grange/internal/raft/raftgroup"
+	"grange/internal/raft/raftgroup/core"
 )
 
 const (

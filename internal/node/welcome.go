@@ -10,34 +10,36 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/access"
-	"grange/internal/api/admin"
-	"grange/internal/catalog"
-	"grange/internal/cluster"
-	"grange/internal/id"
-	"grange/internal/layout"
-	"grange/internal/transport"
-	tlsnet "grange/internal/transport/tls"
+	"grange/internal/admin"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/layout"
+	"grange/internal/cluster/membership"
+	"grange/internal/lib/id"
+	"grange/internal/raft/transport"
+	tlsnet "grange/internal/raft/transport/tls"
+	"grange/internal/store/access"
 )
 
 // askAgain is how often a node that waits asks whether it was accepted.
 const askAgain = 4 * time.Second
 
 // askToJoin joins by an invitation, and waits for as long as it takes until somebody accepts this node.
-func (n *node) askToJoin(ctx context.Context, token cluster.Token, a cluster.Applicant) (cluster.Welcome, error) {
+func (n *node) askToJoin(
+	ctx context.Context, token membership.Token, a membership.Applicant,
+) (membership.Welcome, error) {
 	key, err := n.dir.readKey()
 	if err != nil {
-		return cluster.Welcome{}, err
+		return membership.Welcome{}, err
 	}
 	waits := false
 	for {
-		w, err := cluster.Join(ctx, key, token, a)
+		w, err := membership.Join(ctx, key, token, a)
 		refused := errors.Is(err, tlsnet.ErrJoinRefused) || errors.Is(err, tlsnet.ErrNotWelcome)
 		switch {
 		case err == nil:
 			n.state.Store(&errStarting)
 			return w, nil
-		case errors.Is(err, cluster.ErrWaiting) && !waits:
+		case errors.Is(err, membership.ErrWaiting) && !waits:
 			waits = true
 			why := fmt.Errorf("this node waits to be accepted: say \"grange node accept %s\" on a node of the cluster",
 				n.dir.node.Short())
@@ -54,7 +56,7 @@ func (n *node) askToJoin(ctx context.Context, token cluster.Token, a cluster.App
 	}
 }
 
-func toWaiting(w cluster.Waiting) admin.WaitingNode {
+func toWaiting(w membership.Waiting) admin.WaitingNode {
 	return admin.WaitingNode{
 		ID: w.Node.String(), Name: w.Name, Address: w.Address, Version: w.Program, Since: w.Since,
 		Role: layout.Role(w.Role),
@@ -63,13 +65,13 @@ func toWaiting(w cluster.Waiting) admin.WaitingNode {
 
 // findWaiting is the machine of an id, of the beginning of one, or of the name that it would like to have, where only
 // one fits.
-func findWaiting(s *cluster.State, name string) (found cluster.Waiting, ok bool) {
+func findWaiting(s *membership.State, name string) (found membership.Waiting, ok bool) {
 	for _, w := range s.Waiting {
 		if name == "" || !strings.HasPrefix(w.Node.String(), strings.ToLower(name)) && !strings.EqualFold(w.Name, name) {
 			continue
 		}
 		if ok {
-			return cluster.Waiting{}, false
+			return membership.Waiting{}, false
 		}
 		found, ok = w, true
 	}
@@ -97,7 +99,7 @@ func (c clusterAPI) Accept(ctx context.Context, name string) (admin.WaitingNode,
 			Message: fmt.Sprintf("no machine %q waits, or several do: \"grange node list\" names them with their ids", name),
 		}
 	}
-	return toWaiting(w), cluster.Accept(ctx, c.n.catalog, w)
+	return toWaiting(w), membership.Accept(ctx, c.n.catalog, w)
 }
 
 // methodHeard makes a node look at the newest catalog.
@@ -138,7 +140,7 @@ func (c clusterAPI) Block(ctx context.Context, name string) (admin.Blocked, erro
 		}
 	}
 	out := admin.Blocked{Node: n.ID.String(), Name: n.Name, Recover: !c.decideWithout(s, n.ID)}
-	if err := cluster.Expel(ctx, c.n.catalog, n.ID, n.Name); err != nil {
+	if err := membership.Expel(ctx, c.n.catalog, n.ID, n.Name); err != nil {
 		return admin.Blocked{}, err
 	}
 	out.Untold = c.untold(ctx, c.n.members.State(), n.ID)
@@ -151,7 +153,7 @@ func (c clusterAPI) Block(ctx context.Context, name string) (admin.Blocked, erro
 }
 
 // decideWithout tells whether every group has a majority that can be reached from here without the node.
-func (c clusterAPI) decideWithout(s *cluster.State, without id.Node) bool {
+func (c clusterAPI) decideWithout(s *membership.State, without id.Node) bool {
 	for _, g := range s.Groups {
 		voters, up := 0, 0
 		for _, m := range g.Members {
@@ -171,7 +173,7 @@ func (c clusterAPI) decideWithout(s *cluster.State, without id.Node) bool {
 }
 
 // untold has all other nodes look at the newest catalog, and names those that did not.
-func (c clusterAPI) untold(ctx context.Context, s *cluster.State, blocked id.Node) (names []string) {
+func (c clusterAPI) untold(ctx context.Context, s *membership.State, blocked id.Node) (names []string) {
 	ctx, cancel := context.WithTimeout(ctx, heardTimeout)
 	defer cancel()
 	var wait sync.WaitGroup

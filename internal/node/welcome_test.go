@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/cluster"
-	"grange/internal/format"
-	"grange/internal/layout"
-	tlsnet "grange/internal/transport/tls"
+	"grange/internal/admin"
+	"grange/internal/cluster/layout"
+	"grange/internal/cluster/membership"
+	"grange/internal/lib/format"
+	tlsnet "grange/internal/raft/transport/tls"
 )
 
 // An invitation that somebody else found lets a machine ask, and tells it nothing.
@@ -110,10 +110,11 @@ func (m *member) joinsAgain(t *testing.T, token string) error {
 	d := &dataDir{path: m.settings.DataDir}
 	key, err := d.readKey()
 	must(t, err)
-	parsed, err := cluster.ParseToken(strings.TrimPrefix(token, "GRANGE_JOIN="))
+	parsed, err := membership.ParseToken(strings.TrimPrefix(token, "GRANGE_JOIN="))
 	must(t, err)
-	_, err = cluster.Join(t.Context(), key, parsed, cluster.Applicant{
-		Address: "127.0.0.1:1", Role: cluster.ProposedRole{Zone: "b"}, Program: "test", Format: format.Current, Waits: true,
+	_, err = membership.Join(t.Context(), key, parsed, membership.Applicant{
+		Address: "127.0.0.1:1", Role: membership.ProposedRole{Zone: "b"}, Program: "test", Format: format.Current,
+		Waits: true,
 	})
 	return err
 }

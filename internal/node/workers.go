@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"time"
 
-	"grange/internal/api/admin"
-	"grange/internal/worker"
+	"grange/internal/admin"
+	"grange/internal/lib/worker"
 )
 
 // workers run the background work of the node; the admin API shows and steers them.

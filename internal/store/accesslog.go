@@ -5,8 +5,8 @@ import (
 	"context"
 	"fmt"
 
-	"grange/internal/accesslog"
-	"grange/internal/index/object"
+	"grange/internal/cluster/index/object"
+	"grange/internal/store/accesslog"
 )
 
 // WriteLog writes lines of a bucket's log where they are to go. ErrNoBucket reports that they can go nowhere: the

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"sync"
 
-	"grange/internal/catalog"
-	"grange/internal/index"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
 )
 
 // ErrTooManyChanges reports a Batch that is too large for one step.

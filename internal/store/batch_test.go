@@ -10,10 +10,10 @@ import (
 	"sync"
 	"testing"
 
-	"grange/internal/catalog"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
-	"grange/internal/seal"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/seal"
 	"grange/internal/store"
 	"grange/internal/store/storetest"
 )

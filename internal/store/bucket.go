@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 
-	"grange/internal/access"
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
-	"grange/internal/replica"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/cluster/replica"
+	"grange/internal/lib/id"
+	"grange/internal/store/access"
 )
 
 // Bucket looks up a bucket by name.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"grange/internal/access"
-	"grange/internal/catalog"
+	"grange/internal/cluster/catalog"
+	"grange/internal/store/access"
 )
 
 // ownBuckets are up to limit buckets of the account that asks, or of the scope, in the order of their names.

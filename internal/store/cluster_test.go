@@ -16,17 +16,17 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"grange/internal/block"
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
-	"grange/internal/raftgroup"
-	"grange/internal/replica/replicapb"
+	"grange/internal/cluster/block"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/cluster/replica/replicapb"
+	"grange/internal/lib/id"
+	"grange/internal/raft/raftgroup"
+	"grange/internal/raft/transport"
 	"grange/internal/store"
 	"grange/internal/store/storetest"
-	"grange/internal/transport"
 )
 
 // newParts makes the store that a test of the suite runs on.

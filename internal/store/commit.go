@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 
-	"grange/internal/block"
-	"grange/internal/catalog"
-	"grange/internal/index"
-	"grange/internal/index/engine"
-	"grange/internal/replica"
+	"grange/internal/cluster/block"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/replica"
 )
 
 // commitAttempts is how often a put stores its blocks again because they were condemned, or the layout changed, while

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"io"
 
-	"grange/internal/catalog"
-	"grange/internal/checksum"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/checksum"
 )
 
 // CopyObject writes a version with the content of another one. Within a bucket the copy names the same blocks; into

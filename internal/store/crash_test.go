@@ -16,17 +16,17 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
-	"grange/internal/block/disk"
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
-	"grange/internal/kv"
-	"grange/internal/notify"
-	"grange/internal/raftgroup"
-	"grange/internal/replica"
+	"grange/internal/cluster/block/disk"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/cluster/replica"
+	"grange/internal/lib/id"
+	"grange/internal/lib/kv"
+	"grange/internal/raft/raftgroup"
 	"grange/internal/store"
+	"grange/internal/store/notify"
 )
 
 // machine is a whole node's store over one file system: database, consensus groups and block directory.

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 
-	"grange/internal/catalog"
-	"grange/internal/format"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/format"
+	"grange/internal/lib/id"
 )
 
 // DeleteObject removes an object or one version of it. Removing what does not exist succeeds, as in S3. A locked

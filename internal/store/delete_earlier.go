@@ -8,10 +8,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/id"
 )
 
 // lookUpsAtATime is how many versions DeleteEarlier looks up side by side.

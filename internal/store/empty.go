@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"grange/internal/catalog"
-	"grange/internal/index/item"
-	"grange/internal/index/object"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/item"
+	"grange/internal/cluster/index/object"
 )
 
 // DeleteVersions deletes all objects that a bucket has and ever had. What Object Lock protects stays, and is the error

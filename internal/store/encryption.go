@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index/object"
-	"grange/internal/kms"
-	"grange/internal/replica"
-	"grange/internal/seal"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/object"
+	"grange/internal/cluster/replica"
+	"grange/internal/lib/id"
+	"grange/internal/lib/seal"
+	"grange/internal/store/kms"
 )
 
 var (
@@ -23,8 +23,8 @@ var (
 	ErrKeyNotApplicable = errors.New("store: content is not encrypted with a client's key")
 	// ErrNoClusterKey reports that content is to be encrypted with a key of the cluster, and this node was given none.
 	ErrNoClusterKey = errors.New("store: this node has no key to encrypt with")
-	// ErrUnknownKey reports content that is encrypted with a key of the cluster which this node does not have. Another one
-	// may.
+	// ErrUnknownKey reports content that is encrypted with a key of the cluster which this node does not have. Another
+	// one may.
 	ErrUnknownKey = errors.New("store: this node does not have the key that the content is encrypted with")
 	// ErrNoKeyNamed reports a write that asks for a key by name, without a name, into a bucket that has no default.
 	ErrNoKeyNamed = errors.New("store: no key is named, and the bucket has no default")

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"testing"
 
-	"grange/internal/block"
-	"grange/internal/catalog"
-	"grange/internal/checksum"
-	"grange/internal/index/object"
-	"grange/internal/seal"
+	"grange/internal/cluster/block"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/checksum"
+	"grange/internal/lib/seal"
 	"grange/internal/store"
 	"grange/internal/store/storetest"
 )

@@ -4,14 +4,14 @@ import (
 	"context"
 	"fmt"
 
-	"grange/internal/block"
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index/engine"
-	"grange/internal/index/item"
-	"grange/internal/index/object"
-	"grange/internal/replica"
-	"grange/internal/seal"
+	"grange/internal/cluster/block"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/item"
+	"grange/internal/cluster/index/object"
+	"grange/internal/cluster/replica"
+	"grange/internal/lib/id"
+	"grange/internal/lib/seal"
 )
 
 // ErrExportLost reports that the node that kept the moment of an export for this one does not have it any more: begin a

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"grange/internal/catalog"
-	"grange/internal/format"
-	"grange/internal/index/object"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/format"
 )
 
 // ErrFileLocked reports that somebody holds an object.FileLock which forbids the change.

@@ -8,17 +8,17 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"grange/internal/block"
-	"grange/internal/id"
-	"grange/internal/index/engine"
-	"grange/internal/replica"
+	"grange/internal/cluster/block"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/replica"
+	"grange/internal/lib/id"
 )
 
 const (
 	releaseBatch = 1000 // block references that one Release drops
 	condemnBatch = 1000 // blocks that one Condemn decides about
-	// keepEpochs is how many epochs a condemned block is remembered after it was deleted. With an epoch per garbage round,
-	// and a round at most every quarter of the grace, only writers slower than many graces are refused.
+	// keepEpochs is how many epochs a condemned block is remembered after it was deleted. With an epoch per garbage
+	// round, and a round at most every quarter of the grace, only writers slower than many graces are refused.
 	keepEpochs = 1024
 )
 

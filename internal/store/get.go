@@ -8,13 +8,13 @@ import (
 	"io"
 	"sync/atomic"
 
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
-	"grange/internal/replica"
-	"grange/internal/seal"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/cluster/replica"
+	"grange/internal/lib/id"
+	"grange/internal/lib/seal"
 )
 
 // content is an open version's claim on its blocks.
@@ -116,8 +116,8 @@ func (c *content) ask(ctx context.Context, q index.Query) (object.Payload, error
 		return object.Payload{}, err
 	}
 	if a.Err != nil {
-		// It was there when the version was found: it was deleted meanwhile, and the node that kept the state for us is gone
-		// too.
+		// It was there when the version was found: it was deleted meanwhile, and the node that kept the state for us is
+		// gone too.
 		return object.Payload{}, fmt.Errorf("%w: it was deleted while it was read: %w", ErrUnavailable, a.Err)
 	}
 	return *a.Payload, nil

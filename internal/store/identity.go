@@ -5,10 +5,10 @@ import (
 	"errors"
 	"time"
 
-	"grange/internal/access"
-	keysession "grange/internal/access/session"
-	"grange/internal/catalog"
-	"grange/internal/id"
+	"grange/internal/cluster/catalog"
+	"grange/internal/lib/id"
+	"grange/internal/store/access"
+	keysession "grange/internal/store/access/session"
 )
 
 // Identity finds out whose an access key id is, by the session token that came with it, if any; see access.Identify for

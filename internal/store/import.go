@@ -7,14 +7,14 @@ import (
 	"fmt"
 	"slices"
 
-	"grange/internal/block"
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/index/engine"
-	"grange/internal/index/item"
-	"grange/internal/index/object"
-	"grange/internal/seal"
+	"grange/internal/cluster/block"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/item"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/id"
+	"grange/internal/lib/seal"
 )
 
 // Import writes the versions and items of a backup into a bucket that nobody else uses yet. Its methods may be

@@ -10,13 +10,13 @@ import (
 	"github.com/zeebo/blake3"
 	"golang.org/x/sync/errgroup"
 
-	"grange/internal/block"
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/index/engine"
-	"grange/internal/index/item"
-	"grange/internal/seal"
+	"grange/internal/cluster/block"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/item"
+	"grange/internal/lib/id"
+	"grange/internal/lib/seal"
 )
 
 var (

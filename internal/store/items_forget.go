@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/index/engine"
-	"grange/internal/index/item"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/item"
+	"grange/internal/lib/id"
 )
 
 // ForgetDeletions forgets deletions of items that are older than item.KeepDeleted, in those of the groups that this

@@ -9,11 +9,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"grange/internal/block"
-	"grange/internal/catalog"
-	"grange/internal/index"
-	"grange/internal/index/item"
-	"grange/internal/seal"
+	"grange/internal/cluster/block"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/item"
+	"grange/internal/lib/seal"
 )
 
 // ItemValue is one value of an item, or a tombstone.

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"time"
 
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/index/item"
-	"grange/internal/replica"
-	"grange/internal/watch"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/item"
+	"grange/internal/cluster/replica"
+	"grange/internal/lib/id"
+	"grange/internal/lib/watch"
 )
 
 // ChangedItems reads what changed since a revision, deleted items included, in the order of the changes.

@@ -3,9 +3,9 @@ package store
 import (
 	"context"
 
-	"grange/internal/catalog"
-	"grange/internal/index/engine"
-	"grange/internal/lifecycle"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/store/lifecycle"
 )
 
 // KeepVersions has a bucket keep what is deleted or replaced. Unless it has lifecycle rules already, it gets one with

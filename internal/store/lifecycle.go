@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"time"
 
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
-	"grange/internal/kv"
-	"grange/internal/lifecycle"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/id"
+	"grange/internal/lib/kv"
+	"grange/internal/store/lifecycle"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 
-	"grange/internal/id"
-	"grange/internal/kv"
+	"grange/internal/lib/id"
+	"grange/internal/lib/kv"
 )
 
 // places keeps how far this node came with the lifecycle of each bucket, in the node's keyspace:

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
-	"grange/internal/lifecycle"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/id"
+	"grange/internal/store/lifecycle"
 )
 
 // walk is a way through the versions of one bucket, and then through its uploads.

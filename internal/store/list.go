@@ -3,11 +3,11 @@ package store
 import (
 	"context"
 
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/id"
 )
 
 // List lists current objects in the order of their keys. It is complete, or an error.

@@ -9,14 +9,14 @@ import (
 	"fmt"
 	"slices"
 
-	"grange/internal/catalog"
-	"grange/internal/checksum"
-	"grange/internal/format"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
-	"grange/internal/seal"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/checksum"
+	"grange/internal/lib/format"
+	"grange/internal/lib/id"
+	"grange/internal/lib/seal"
 )
 
 // completeAttempts is how often a Complete reads the parts again because one was replaced meanwhile.

@@ -12,10 +12,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"grange/internal/id"
-	"grange/internal/index/engine"
-	"grange/internal/notify"
-	"grange/internal/panics"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/lib/id"
+	"grange/internal/lib/panics"
+	"grange/internal/store/notify"
 )
 
 const (

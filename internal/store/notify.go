@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 
-	"grange/internal/catalog"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
-	"grange/internal/notify"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/store/notify"
 )
 
 // Teller tells targets of events, as package notify/webhook does. Its methods return nil when the target has said that

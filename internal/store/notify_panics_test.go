@@ -3,8 +3,8 @@ package store_test
 import (
 	"testing"
 
-	"grange/internal/index/engine"
-	"grange/internal/panics"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/lib/panics"
 	"grange/internal/store/storetest"
 )
 

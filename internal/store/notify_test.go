@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/catalog"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
-	"grange/internal/notify"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
 	"grange/internal/store"
+	"grange/internal/store/notify"
 	"grange/internal/store/storetest"
 )
 

@@ -7,11 +7,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"grange/internal/block"
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index/engine"
-	"grange/internal/replica"
+	"grange/internal/cluster/block"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/replica"
+	"grange/internal/lib/id"
 )
 
 // A body may take hours, and the cluster's layout can change meanwhile. Its record then is refused (index.OldLayout),

@@ -5,8 +5,8 @@ import (
 	"io"
 	"testing"
 
-	"grange/internal/block"
-	"grange/internal/id"
+	"grange/internal/cluster/block"
+	"grange/internal/lib/id"
 	"grange/internal/store"
 )
 

@@ -11,13 +11,13 @@ import (
 	"io"
 	"time"
 
-	"grange/internal/block"
-	"grange/internal/catalog"
-	"grange/internal/checksum"
-	"grange/internal/index"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
-	"grange/internal/seal"
+	"grange/internal/cluster/block"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/checksum"
+	"grange/internal/lib/seal"
 )
 
 // largeBody is the length from which a body is hashed together with others, in bytes.

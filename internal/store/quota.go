@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index/engine"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/lib/id"
 )
 
 // The quota of a bucket is exact: its index counts, and refuses what would pass it. That of an account is about all its

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/access"
-	"grange/internal/catalog"
-	"grange/internal/index/object"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/object"
 	"grange/internal/store"
+	"grange/internal/store/access"
 	"grange/internal/store/storetest"
 )
 

@@ -8,13 +8,13 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/block"
-	"grange/internal/block/pool"
-	"grange/internal/id"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
-	"grange/internal/replica"
-	"grange/internal/trace"
+	"grange/internal/cluster/block"
+	"grange/internal/cluster/block/pool"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/cluster/replica"
+	"grange/internal/lib/id"
+	"grange/internal/lib/trace"
 )
 
 const (

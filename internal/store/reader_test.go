@@ -11,9 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"grange/internal/block"
-	"grange/internal/block/disk"
-	"grange/internal/id"
+	"grange/internal/cluster/block"
+	"grange/internal/cluster/block/disk"
+	"grange/internal/lib/id"
 	"grange/internal/store"
 	"grange/internal/store/storetest"
 )

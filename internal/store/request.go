@@ -3,12 +3,12 @@ package store
 import (
 	"context"
 
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
-	"grange/internal/replica"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/cluster/replica"
+	"grange/internal/lib/id"
 )
 
 // ErrOldCatalog ends a request that has to be carried out again; see RequestOptions.Again.

@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/raftgroup"
+	"grange/internal/cluster/catalog"
+	"grange/internal/lib/id"
+	"grange/internal/raft/raftgroup"
 	"grange/internal/store"
 	"grange/internal/store/storetest"
 )

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"slices"
 
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/index/item"
-	"grange/internal/index/object"
-	"grange/internal/seal"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/item"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/id"
+	"grange/internal/lib/seal"
 )
 
 // rewrapPage is how many uploads, versions or items are read and rewritten at a time.

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 
-	"grange/internal/id"
-	"grange/internal/index/engine"
-	"grange/internal/index/item"
-	"grange/internal/index/object"
-	"grange/internal/seal"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/item"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/id"
+	"grange/internal/lib/seal"
 	"grange/internal/store"
 	"grange/internal/store/storetest"
 )

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"io"
 
-	"grange/internal/index/object"
-	"grange/internal/seal"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/seal"
 )
 
 // sealedReader reads a range of encrypted content: of each run it reads the chunks that the range touches, and opens

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/catalog"
+	"grange/internal/cluster/catalog"
 	"grange/internal/store"
 	"grange/internal/store/storetest"
 )

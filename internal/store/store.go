@@ -9,13 +9,13 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"grange/internal/block"
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/index/engine"
-	"grange/internal/replica"
-	"grange/internal/seal"
+	"grange/internal/cluster/block"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/replica"
+	"grange/internal/lib/id"
+	"grange/internal/lib/seal"
 )
 
 // Settings are plain numbers; the zero value of each stands for its default.
@@ -65,11 +65,11 @@ type Options struct {
 	// keys.
 	Ring   *seal.Ring
 	Logger *slog.Logger
-	// Full tells that the disk of the metadata has only its reserve left. Then what adds to it is refused with ErrNoSpace,
-	// and deletions go on. It is asked on every write. Default: never.
+	// Full tells that the disk of the metadata has only its reserve left. Then what adds to it is refused with
+	// ErrNoSpace, and deletions go on. It is asked on every write. Default: never.
 	Full func() bool
-	// Short tells that room for content or metadata is short, so that garbage goes without waiting out its grace. Default:
-	// never.
+	// Short tells that room for content or metadata is short, so that garbage goes without waiting out its grace.
+	// Default: never.
 	Short    func() bool
 	Settings Settings
 }

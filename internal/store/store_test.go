@@ -15,11 +15,11 @@ import (
 	"testing/iotest"
 	"time"
 
-	"grange/internal/block"
-	"grange/internal/catalog"
-	"grange/internal/checksum"
-	"grange/internal/id"
-	"grange/internal/index/object"
+	"grange/internal/cluster/block"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/checksum"
+	"grange/internal/lib/id"
 	"grange/internal/store"
 	"grange/internal/store/storetest"
 )

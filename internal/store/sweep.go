@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"grange/internal/block"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/index/engine"
+	"grange/internal/cluster/block"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/lib/id"
 )
 
 // sweepBatch is how many stored blocks one step of a sweep looks at.

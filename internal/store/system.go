@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"strings"
 
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index/item"
-	"grange/internal/panics"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/item"
+	"grange/internal/lib/id"
+	"grange/internal/lib/panics"
 )
 
 // SystemAccount is whose the buckets of the cluster itself are. No key is made for it.

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"grange/internal/catalog"
+	"grange/internal/cluster/catalog"
 	"grange/internal/store"
 	"grange/internal/store/storetest"
 )

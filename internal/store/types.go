@@ -5,14 +5,14 @@ import (
 	"io"
 	"time"
 
-	"grange/internal/access"
-	"grange/internal/catalog"
-	"grange/internal/checksum"
-	"grange/internal/id"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
-	"grange/internal/replica"
-	"grange/internal/seal"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/cluster/replica"
+	"grange/internal/lib/checksum"
+	"grange/internal/lib/id"
+	"grange/internal/lib/seal"
+	"grange/internal/store/access"
 )
 
 var (
@@ -110,8 +110,8 @@ type DeleteOptions struct {
 	VersionID *id.Version // nil: the object, not one version of it
 	Condition object.Condition
 	Owner     id.Account // of a delete marker
-	// Bypass removes a version in spite of a retention in Governance mode. Whether the client may do so is for the face to
-	// ask.
+	// Bypass removes a version in spite of a retention in Governance mode. Whether the client may do so is for the face
+	// to ask.
 	Bypass bool
 }
 

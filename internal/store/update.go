@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/id"
 )
 
 // Rules are the versioning and the Object Lock of a bucket.
@@ -47,7 +47,8 @@ func (s *Store) SetTags(
 	return s.update(ctx, b, key, object.SetTags{Bucket: b.ID, Key: key, VersionID: version, Tags: tags})
 }
 
-// SetACL replaces the access control list of an object, or of one version of it, in the form of internal/access/acl.
+// SetACL replaces the access control list of an object, or of one version of it, in the form of
+// internal/store/access/acl.
 func (s *Store) SetACL(
 	ctx context.Context, b *catalog.Bucket, key string, version *id.Version, acl []byte,
 ) (object.Version, error) {

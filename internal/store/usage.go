@@ -3,9 +3,9 @@ package store
 import (
 	"errors"
 
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index/engine"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/lib/id"
 )
 
 // Usage is what a bucket stores, and what it may.

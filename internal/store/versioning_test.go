@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index/engine"
-	"grange/internal/index/object"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/id"
 	"grange/internal/store"
 	"grange/internal/store/storetest"
 )

@@ -8,12 +8,12 @@ import (
 
 	"github.com/zeebo/blake3"
 
-	"grange/internal/block"
-	"grange/internal/block/pool"
-	"grange/internal/id"
-	"grange/internal/index/engine"
-	"grange/internal/replica"
-	"grange/internal/trace"
+	"grange/internal/cluster/block"
+	"grange/internal/cluster/block/pool"
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/replica"
+	"grange/internal/lib/id"
+	"grange/internal/lib/trace"
 )
 
 const (

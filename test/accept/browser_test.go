@@ -21,7 +21,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/cors"
 
-	"grange/internal/s3sign"
+	"grange/internal/netx/s3sign"
 )
 
 // uploadPage uploads two files with Uppy and tells what came of it, and what it could read of a refusal.

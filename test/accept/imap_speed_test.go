@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"grange/internal/api/imap/imaptest"
+	"grange/internal/mail/imap/imaptest"
 )
 
 // measureMail runs one of the measurements of docs/benchmarks.md.

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"grange/internal/api/imap/imaptest"
+	"grange/internal/mail/imap/imaptest"
 )
 
 const adaPassword = "analytical engine"

@@ -23,8 +23,8 @@ import (
 
 	"golang.org/x/net/html"
 
-	"grange/internal/api/oidc/oidctest"
-	"grange/internal/people"
+	"grange/internal/identity/oidc/oidctest"
+	"grange/internal/identity/people"
 )
 
 var loginFlag = flag.String("accept.login", "",

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"grange/internal/api/imap/imaptest"
+	"grange/internal/mail/imap/imaptest"
 )
 
 func TestMailComesBackFromABackupWithANewUIDValidity(t *testing.T) {

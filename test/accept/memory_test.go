@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"grange/internal/api/imap/imaptest"
+	"grange/internal/mail/imap/imaptest"
 )
 
 // The anonymous memory that an idle node with all services and 200 people stays under, in bytes: alone after little

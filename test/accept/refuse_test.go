@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"grange/internal/format"
+	"grange/internal/lib/format"
 )
 
 // A server refuses to start on a directory that is not its own, with an exit code other than 0 and one line that names

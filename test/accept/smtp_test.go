@@ -16,7 +16,7 @@ import (
 	"strings"
 	"testing"
 
-	"grange/internal/mta/mtatest"
+	"grange/internal/mail/mta/mtatest"
 )
 
 // postOffice is a server at 127.0.0.2 with the usual ports, and the DNS of its world, for a test withoutNetwork. It

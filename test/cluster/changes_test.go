@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/s3sign"
+	"grange/internal/netx/s3sign"
 	"grange/test/cluster/fleet"
 	"grange/test/geonet/wan"
 )

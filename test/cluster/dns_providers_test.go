@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"grange/internal/dnsprovider/providertest"
+	"grange/internal/dns/dnsprovider/providertest"
 	"grange/test/internet"
 )
 

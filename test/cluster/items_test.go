@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/index/item/itemtest"
+	"grange/internal/cluster/index/item/itemtest"
 	"grange/test/cluster/chaos"
 	"grange/test/cluster/fleet"
 	"grange/test/cluster/items"

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/s3sign"
+	"grange/internal/netx/s3sign"
 	"grange/test/cluster/fleet"
 	"grange/test/cluster/s3"
 	"grange/test/geonet/wan"

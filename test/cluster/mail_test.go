@@ -21,7 +21,7 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/api/imap/imaptest"
+	"grange/internal/mail/imap/imaptest"
 	"grange/test/cluster/chaos"
 	"grange/test/cluster/fleet"
 )

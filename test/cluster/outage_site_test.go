@@ -22,9 +22,9 @@ import (
 	"github.com/pkg/sftp"
 	"golang.org/x/crypto/ssh"
 
-	"grange/internal/api/imap/imaptest"
 	"grange/internal/calendar/calendartest"
-	"grange/internal/s3sign"
+	"grange/internal/mail/imap/imaptest"
+	"grange/internal/netx/s3sign"
 	"grange/test/cluster/fleet"
 	"grange/test/cluster/s3"
 )

@@ -23,9 +23,9 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/sync/errgroup"
 
-	"grange/internal/api/imap/imaptest"
 	"grange/internal/calendar/calendartest"
-	"grange/internal/s3sign"
+	"grange/internal/mail/imap/imaptest"
+	"grange/internal/netx/s3sign"
 	"grange/test/cluster/fleet"
 )
 

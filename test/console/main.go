@@ -20,15 +20,15 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/access"
-	"grange/internal/api/console"
-	"grange/internal/api/identity"
+	"grange/internal/console"
 	"grange/internal/files"
-	"grange/internal/password"
-	"grange/internal/people"
-	"grange/internal/site"
+	"grange/internal/identity/auth"
+	"grange/internal/identity/password"
+	"grange/internal/identity/people"
 	"grange/internal/store"
+	"grange/internal/store/access"
 	"grange/internal/store/storetest"
+	"grange/internal/web/site"
 )
 
 // adasPassword is that of everybody here.
@@ -102,7 +102,7 @@ func newConsole(at net.Addr, other string) (http.Handler, *places, error) {
 			Addresses: func(context.Context) []netip.Addr { return nil }, Resolver: net.DefaultResolver,
 		},
 		People: members, Hosts: hosts, Association: "Les Granges de l’Yvette", URL: here.URL, Programs: programs,
-		Browsers: &identity.Browsers{People: members, Trusted: func(netip.Addr) bool { return false }},
+		Browsers: &auth.Browsers{People: members, Trusted: func(netip.Addr) bool { return false }},
 		Logger:   slog.New(slog.NewTextHandler(os.Stderr, nil)),
 	})
 	if err != nil {

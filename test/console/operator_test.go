@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"testing"
 
-	"grange/internal/api/admin"
-	"grange/internal/history"
+	"grange/internal/admin"
+	"grange/internal/ops/timeseries"
 )
 
 // An operator looks after three real nodes in a browser, in English with the mouse and in French with the keyboard.
@@ -68,8 +68,8 @@ func TestAnOperatorReplacesADeadMachineInABrowser(t *testing.T) {
 	token, err := os.ReadFile(filepath.Join(basement.dir, "admin-token"))
 	c.must(err)
 	h, err := admin.NewClient("http://"+basement.host+":13903", strings.TrimSpace(string(token))).
-		History(t.Context(), history.Day, basement.name)
-	if !slices.ContainsFunc(h.Points, func(p history.Point) bool { return p.RequestsPerSecond > 0 }) {
+		History(t.Context(), timeseries.Day, basement.name)
+	if !slices.ContainsFunc(h.Points, func(p timeseries.Point) bool { return p.RequestsPerSecond > 0 }) {
 		t.Errorf("the graphs have forgotten the requests from before the restart (%v)", err)
 	}
 }

@@ -8,12 +8,12 @@ import (
 	"net/http"
 	"net/http/httptest"
 
-	"grange/internal/api/identity"
-	"grange/internal/catalog"
-	"grange/internal/people"
-	"grange/internal/route"
-	"grange/internal/route/proxy"
+	"grange/internal/cluster/catalog"
+	"grange/internal/identity/auth"
+	"grange/internal/identity/people"
+	"grange/internal/netx/route"
 	"grange/internal/store/storetest"
+	"grange/internal/web/proxy"
 )
 
 // roofHost is where a program without a login of its own is, which is for the group "roof". Browsers look for all names
@@ -21,7 +21,7 @@ import (
 const roofHost = "roof.localhost"
 
 // newProgram makes the program with the front door before it.
-func newProgram(parts *storetest.Parts, members *people.People, pages string) (http.Handler, *identity.Hosts, error) {
+func newProgram(parts *storetest.Parts, members *people.People, pages string) (http.Handler, *auth.Hosts, error) {
 	program := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, "%s, seen by %s", r.URL, r.Header.Get("Remote-Name"))
 	}))
@@ -33,7 +33,7 @@ func newProgram(parts *storetest.Parts, members *people.People, pages string) (h
 		return nil, nil, err
 	}
 	var front *proxy.Proxy
-	hosts := &identity.Hosts{
+	hosts := &auth.Hosts{
 		People: members, Pages: func() string { return pages }, Logger: slog.New(slog.DiscardHandler),
 		Route: func(host string) *route.Route { return front.Route(host) },
 	}

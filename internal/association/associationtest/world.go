@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"grange/internal/association"
-	"grange/internal/mailbox/mailboxtest"
-	"grange/internal/mta/mtatest"
-	"grange/internal/people"
+	"grange/internal/identity/people"
+	"grange/internal/mail/mailbox/mailboxtest"
+	"grange/internal/mail/mta/mtatest"
 	"grange/internal/store/storetest"
 )
 

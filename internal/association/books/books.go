@@ -18,10 +18,10 @@ import (
 	"slices"
 	"time"
 
-	"grange/internal/access"
 	"grange/internal/association"
-	"grange/internal/people"
-	"grange/internal/phrase"
+	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
+	"grange/internal/store/access"
 )
 
 type (

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"grange/internal/association"
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 )
 
 // camtEntry is the element Ntry of camt.053 (ISO 20022). Later versions have the state and the names one level deeper.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"grange/internal/association"
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 )
 
 // What files call lines that state a balance, simplified.

@@ -7,7 +7,7 @@ import (
 	"unicode"
 
 	"grange/internal/association"
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 )
 
 // Account is a number of the French chart for associations (ANC 2018-06, as 2022-06 and 2023-03 changed it for 2025).

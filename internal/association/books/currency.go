@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"grange/internal/association"
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 )
 
 // isIn notes the currency that a file states for a payment, and refuses a second one.

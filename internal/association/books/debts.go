@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"grange/internal/association"
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 )
 
 // debt is what an entry has left open in an account of class 4. Debts are not stored: they follow from the entries.

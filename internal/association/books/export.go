@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"grange/internal/association"
-	"grange/internal/pdf"
-	"grange/internal/phrase"
+	"grange/internal/lib/pdf"
+	"grange/internal/lib/phrase"
 )
 
 // Format is a form in which a year is exported.

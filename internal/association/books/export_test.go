@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"grange/internal/association"
-	"grange/internal/pdf/pdftest"
+	"grange/internal/lib/pdf/pdftest"
 )
 
 func (w *world) export(year int, format Format) string {

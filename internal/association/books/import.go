@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"grange/internal/association"
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 )
 
 // Proposal is what could become of a line of a file.

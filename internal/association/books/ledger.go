@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"grange/internal/association"
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 	"grange/internal/store"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 )
 
 // A payment reaches the bank up to daysLate after the day that was typed, as a cheque does, or daysEarly before it.

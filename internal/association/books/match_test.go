@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"grange/internal/association"
-	"grange/internal/mailbox/mailboxtest"
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
+	"grange/internal/mail/mailbox/mailboxtest"
 )
 
 const bankHeader = "date,text,amount\n"

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"grange/internal/association"
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 )
 
 // opens tells whether it has the accounts of an entry that states what was there before the books began. Only the first

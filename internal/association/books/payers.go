@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"grange/internal/association"
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 )
 
 // Words in the text of a payment that do not tell whose it is.

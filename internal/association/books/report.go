@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"grange/internal/association"
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 )
 
 // Figures are the statement and the balance sheet of a year. Amounts are positive on their usual side.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"grange/internal/association"
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 )
 
 // FileMax is the size of the largest file that is imported, in bytes.

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"grange/internal/association"
-	"grange/internal/mailbox/mailboxtest"
+	"grange/internal/mail/mailbox/mailboxtest"
 )
 
 const bankCAMT = `<?xml version="1.0" encoding="ISO-8859-1"?>

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"grange/internal/association"
-	"grange/internal/people"
-	"grange/internal/phrase"
+	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
 )
 
 // Stage is how far an assembly is. It never goes back.

@@ -9,10 +9,10 @@ import (
 
 	"grange/internal/association"
 	"grange/internal/association/vote/tally"
-	"grange/internal/ical"
-	"grange/internal/mailbox/mailboxtest"
-	"grange/internal/pdf/pdftest"
-	"grange/internal/phrase"
+	"grange/internal/calendar/ical"
+	"grange/internal/lib/pdf/pdftest"
+	"grange/internal/lib/phrase"
+	"grange/internal/mail/mailbox/mailboxtest"
 )
 
 const fortnight = 14 * 24 * time.Hour

@@ -11,7 +11,7 @@ import (
 
 	"grange/internal/association"
 	"grange/internal/association/vote/tally"
-	"grange/internal/people"
+	"grange/internal/identity/people"
 	"grange/internal/store/record"
 )
 

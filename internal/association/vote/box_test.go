@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"grange/internal/association"
-	"grange/internal/id"
-	"grange/internal/raftgroup"
+	"grange/internal/lib/id"
+	"grange/internal/raft/raftgroup"
 	"grange/internal/store/storetest"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"grange/internal/association"
 	"grange/internal/association/vote/tally"
-	"grange/internal/people"
-	"grange/internal/phrase"
+	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
 )
 
 var errDamaged = errors.New("vote: the stored ballots are damaged")

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"grange/internal/association"
-	"grange/internal/ical"
-	"grange/internal/message"
-	"grange/internal/people"
-	"grange/internal/phrase"
+	"grange/internal/calendar/ical"
+	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
+	"grange/internal/mail/message"
 )
 
 func (m *Sitting) mailed() *map[string]association.Day {

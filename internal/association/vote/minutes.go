@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"grange/internal/association"
-	"grange/internal/pdf"
-	"grange/internal/people"
-	"grange/internal/phrase"
+	"grange/internal/identity/people"
+	"grange/internal/lib/pdf"
+	"grange/internal/lib/phrase"
 )
 
 // NotesMax is how many characters can be added to the minutes.

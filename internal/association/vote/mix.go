@@ -15,8 +15,8 @@ import (
 	"slices"
 
 	"grange/internal/association"
-	"grange/internal/people"
-	"grange/internal/phrase"
+	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
 )
 
 const (

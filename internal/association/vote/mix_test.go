@@ -12,10 +12,10 @@ import (
 
 	"grange/internal/association"
 	"grange/internal/association/vote/tally"
-	"grange/internal/id"
-	"grange/internal/mailbox/mailboxtest"
-	"grange/internal/people"
-	"grange/internal/raftgroup"
+	"grange/internal/identity/people"
+	"grange/internal/lib/id"
+	"grange/internal/mail/mailbox/mailboxtest"
+	"grange/internal/raft/raftgroup"
 	"grange/internal/store/storetest"
 )
 

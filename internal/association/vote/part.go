@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"grange/internal/association"
-	"grange/internal/people"
+	"grange/internal/identity/people"
 )
 
 // Part is what one sitting has stored about a voter.

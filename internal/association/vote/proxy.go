@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"grange/internal/association"
-	"grange/internal/people"
+	"grange/internal/identity/people"
 )
 
 // Proxy lets a voter vote for another one.

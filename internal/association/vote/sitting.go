@@ -15,11 +15,11 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/access"
 	"grange/internal/association"
 	"grange/internal/association/vote/tally"
-	"grange/internal/people"
-	"grange/internal/phrase"
+	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
+	"grange/internal/store/access"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 
 	"grange/internal/association"
 	"grange/internal/association/vote/tally"
-	"grange/internal/people"
-	"grange/internal/phrase"
+	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
 	"grange/internal/store/record"
 )
 

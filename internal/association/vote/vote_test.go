@@ -9,8 +9,8 @@ import (
 
 	"grange/internal/association"
 	"grange/internal/association/vote/tally"
-	"grange/internal/mailbox/mailboxtest"
-	"grange/internal/people"
+	"grange/internal/identity/people"
+	"grange/internal/mail/mailbox/mailboxtest"
 )
 
 func TestRollIsWhoWasAMemberWhenTheVoteBegan(t *testing.T) {

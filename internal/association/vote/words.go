@@ -8,7 +8,7 @@ import (
 
 	"grange/internal/association"
 	"grange/internal/association/vote/tally"
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 )
 
 // Words say who signed as what, and when.

@@ -10,8 +10,8 @@ import (
 	"grange/internal/association"
 	"grange/internal/association/associationtest"
 	"grange/internal/association/vote/tally"
-	"grange/internal/mailbox/mailboxtest"
-	"grange/internal/people"
+	"grange/internal/identity/people"
+	"grange/internal/mail/mailbox/mailboxtest"
 	"grange/internal/store"
 	"grange/internal/store/storetest"
 )

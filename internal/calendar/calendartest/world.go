@@ -9,11 +9,11 @@ import (
 	"testing"
 
 	"grange/internal/calendar"
-	"grange/internal/mailbox/mailboxtest"
-	"grange/internal/message"
-	"grange/internal/mta"
-	"grange/internal/mta/mtatest"
-	"grange/internal/people"
+	"grange/internal/identity/people"
+	"grange/internal/mail/mailbox/mailboxtest"
+	"grange/internal/mail/message"
+	"grange/internal/mail/mta"
+	"grange/internal/mail/mta/mtatest"
 )
 
 // World is one node. Its methods end the test when they fail.

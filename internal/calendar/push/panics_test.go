@@ -3,8 +3,8 @@ package push
 import (
 	"testing"
 
-	"grange/internal/panics"
-	"grange/internal/panics/panicstest"
+	"grange/internal/lib/panics"
+	"grange/internal/lib/panics/panicstest"
 )
 
 func TestPushGoesOnAfterPanics(t *testing.T) {

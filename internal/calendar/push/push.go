@@ -22,9 +22,9 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"grange/internal/calendar"
-	"grange/internal/catalog"
-	"grange/internal/panics"
-	"grange/internal/people"
+	"grange/internal/cluster/catalog"
+	"grange/internal/identity/people"
+	"grange/internal/lib/panics"
 	"grange/internal/store"
 	"grange/internal/store/record"
 )

@@ -16,8 +16,8 @@ import (
 
 	"grange/internal/calendar"
 	"grange/internal/calendar/calendartest"
-	"grange/internal/mailbox/mailboxtest"
-	"grange/internal/people"
+	"grange/internal/identity/people"
+	"grange/internal/mail/mailbox/mailboxtest"
 )
 
 func decode(text string) []byte {

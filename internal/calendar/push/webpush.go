@@ -22,7 +22,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
-	"grange/internal/catalog"
+	"grange/internal/cluster/catalog"
 	"grange/internal/store/record"
 )
 

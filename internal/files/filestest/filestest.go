@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"grange/internal/cluster/index/object"
 	"grange/internal/files"
-	"grange/internal/index/object"
-	"grange/internal/password"
-	"grange/internal/people"
-	"grange/internal/spool"
+	"grange/internal/identity/password"
+	"grange/internal/identity/people"
+	"grange/internal/lib/spool"
 	"grange/internal/store/storetest"
 )
 

@@ -9,8 +9,8 @@ import (
 	"errors"
 	"fmt"
 
-	"grange/internal/catalog"
-	"grange/internal/index/item"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/item"
 	"grange/internal/store"
 )
 

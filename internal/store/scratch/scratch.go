@@ -11,14 +11,14 @@ import (
 	"slices"
 	"sync"
 
-	"grange/internal/block"
-	"grange/internal/catalog"
-	"grange/internal/id"
-	"grange/internal/index"
-	"grange/internal/kv"
-	"grange/internal/raftgroup"
-	"grange/internal/replica"
-	"grange/internal/seal"
+	"grange/internal/cluster/block"
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/cluster/replica"
+	"grange/internal/lib/id"
+	"grange/internal/lib/kv"
+	"grange/internal/lib/seal"
+	"grange/internal/raft/raftgroup"
 	"grange/internal/store"
 )
 

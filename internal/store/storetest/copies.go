@@ -5,8 +5,8 @@ import (
 	"context"
 	"slices"
 
-	"grange/internal/block"
-	"grange/internal/id"
+	"grange/internal/cluster/block"
+	"grange/internal/lib/id"
 )
 
 // copies is the block store of one node of a cluster: every disk that can be reached keeps a copy of every block. It is

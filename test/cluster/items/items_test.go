@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/api/k2v"
-	"grange/internal/index/item/itemtest"
+	"grange/internal/cluster/index/item/itemtest"
+	"grange/internal/s3/k2v"
 	"grange/internal/store/storetest"
 	"grange/test/cluster/items"
 )

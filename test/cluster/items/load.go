@@ -23,9 +23,9 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/index/item"
-	"grange/internal/index/item/itemtest"
-	"grange/internal/s3sign"
+	"grange/internal/cluster/index/item"
+	"grange/internal/cluster/index/item/itemtest"
+	"grange/internal/netx/s3sign"
 )
 
 // Node is one that clients speak to.

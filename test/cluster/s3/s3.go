@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/s3sign"
+	"grange/internal/netx/s3sign"
 )
 
 // answerMax bounds what is read of an answer, in bytes.

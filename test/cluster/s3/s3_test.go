@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/s3sign"
+	"grange/internal/netx/s3sign"
 )
 
 func clientOf(t *testing.T, h http.HandlerFunc) *Client {

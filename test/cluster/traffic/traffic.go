@@ -17,7 +17,7 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/s3sign"
+	"grange/internal/netx/s3sign"
 	"grange/test/cluster/history"
 	"grange/test/cluster/s3"
 )
@@ -43,8 +43,8 @@ type Options struct {
 	Round     time.Duration // after which new spaces are used; 0 means 10 s
 	Patience  time.Duration // with one request; 0 means 60 s
 	Rest      time.Duration // of a client between two requests
-	// Stale is the share of gets, 0 to 1, whose answer is replaced by what the client saw of the key before: what a broken
-	// store would do. It shows that such a store would be found out.
+	// Stale is the share of gets, 0 to 1, whose answer is replaced by what the client saw of the key before: what a
+	// broken store would do. It shows that such a store would be found out.
 	Stale float64
 }
 

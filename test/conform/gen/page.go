@@ -22,8 +22,8 @@ type sources struct {
 
 // besideDirs are the packages whose tests the notes may name.
 var besideDirs = []string{
-	"internal/api/s3", "internal/store", "internal/access", "internal/access/policy",
-	"internal/access/acl", "internal/lifecycle", "internal/cors", "internal/website",
+	"internal/s3", "internal/store", "internal/store/access", "internal/store/access/policy",
+	"internal/store/access/acl", "internal/store/lifecycle", "internal/netx/cors", "internal/web/website",
 }
 
 func makePage(root string) ([]byte, error) {
@@ -47,7 +47,7 @@ func read(root string) (s sources, err error) {
 	if s.tests, err = namedTests(conform); err != nil {
 		return s, err
 	}
-	frontend, err := parseDir(filepath.Join(root, "internal/api/s3"), "*.go")
+	frontend, err := parseDir(filepath.Join(root, "internal/s3"), "*.go")
 	if err != nil {
 		return s, err
 	}

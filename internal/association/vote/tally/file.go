@@ -15,7 +15,7 @@ import (
 	"golang.org/x/text/transform"
 	"golang.org/x/text/unicode/norm"
 
-	"grange/internal/phrase"
+	"grange/internal/lib/phrase"
 )
 
 const (

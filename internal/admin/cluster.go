@@ -1,0 +1,247 @@
+package admin
+
+import (
+	"context"
+	"time"
+
+	"grange/internal/cluster/layout"
+	"grange/internal/lib/id"
+)
+
+// Cluster is what the API needs of the cluster that the node is a member of. A node is named by its name, by its id, or
+// by the beginning of that where it is unique. Its errors are of type [Error]: NotFound for an unknown node, Invalid
+// with one line that says what to change, InUse for what others still need or what changed meanwhile, Unavailable while
+// the cluster cannot decide.
+//
+// Assignments are staged: they are proposals until Apply takes all of them at once.
+type Cluster interface {
+	// Nodes lists the members, in the order of zones and ids.
+	Nodes(ctx context.Context) ([]NodeInfo, error)
+	// Waiting lists the machines that used an invitation and are no members before somebody accepts them.
+	Waiting(ctx context.Context) ([]WaitingNode, error)
+	// Accept makes a machine that waits a member; the layout gives it its place.
+	Accept(ctx context.Context, node string) (WaitingNode, error)
+	// Block shuts a node out at once and for ever, whatever it holds or votes for, and stages that others do its work.
+	Block(ctx context.Context, node string) (Blocked, error)
+	// Invite makes a token with which one machine may join.
+	Invite(ctx context.Context, o InviteOptions) (Invitation, error)
+	// Connect looks which member is at an address, and stays in touch with it from then on.
+	Connect(ctx context.Context, address string) (Connection, error)
+	// Assign stages a change of a node's role.
+	Assign(ctx context.Context, o AssignOptions) (NodeInfo, error)
+	// Layout tells who holds what, and what Apply would change.
+	Layout(ctx context.Context) (LayoutView, error)
+	// Apply makes the proposals hold, all or none, and gives the layout after it.
+	Apply(ctx context.Context, o ApplyOptions) (LayoutView, error)
+	// StageCopies stages how many copies of each block there are to be, where there are zones enough.
+	StageCopies(ctx context.Context, copies int) (LayoutView, error)
+	// ChooseCopies says how many copies the blocks of a bucket are to have from now on; 0: as many as the cluster
+	// keeps.
+	ChooseCopies(ctx context.Context, b id.Bucket, copies int) error
+	// Revert drops the proposals that an administrator or a joining node made.
+	Revert(ctx context.Context) error
+	// Rename gives a node another name; one that another node has is Exists.
+	Rename(ctx context.Context, node, name string) (NodeInfo, error)
+	// Forget expels a node that holds nothing: it is InUse while a group or a layout names it. Its key gets nothing from
+	// then on. A machine that waits is refused so.
+	Forget(ctx context.Context, node string) error
+	// Links tells how the lines from this node to the others are, in the order of [Cluster.Nodes].
+	Links(ctx context.Context) ([]Link, error)
+	// Upgrade tells how far the cluster is on its way to a newer program.
+	Upgrade(ctx context.Context) (Upgrade, error)
+	// FinishUpgrade lets the cluster write what only the new program reads. It is InUse while a node runs an older one.
+	FinishUpgrade(ctx context.Context, o FinishUpgradeOptions) (Upgrade, error)
+	// Recovery tells what is left when there is no majority; it is InUse while there is one.
+	Recovery(ctx context.Context) (Recovery, error)
+	// Recover goes on without the lost nodes for good. All that are away must be named.
+	Recover(ctx context.Context, lost []string) (Recovery, error)
+	// ReadStale lets the node answer reads from what it has while there is no majority, or not any more.
+	ReadStale(ctx context.Context, on bool) error
+}
+
+// NodeInfo is a member of the cluster, as the node that was asked sees it.
+type NodeInfo struct {
+	ID   string `json:"id"`
+	Name string `json:"name,omitempty"` // for people, unique; it may be changed
+	Self bool   `json:"self"`           // it is the node that was asked
+	layout.Role
+	Address string     `json:"address"`          // for other nodes, host:port
+	Version string     `json:"version"`          // of its program
+	Joined  *time.Time `json:"joined,omitempty"` // absent: not known
+	Up      bool       `json:"up"`
+	Since   time.Time  `json:"since"`             // it is up, or down, since then
+	Error   string     `json:"error,omitempty"`   // why it is down, as far as it is known
+	Blocked bool       `json:"blocked,omitempty"` // it was shut out for ever, and others are to do its work
+	// RTTSeconds is the smoothed round trip to it; 0: not measured.
+	RTTSeconds float64 `json:"rtt_seconds"`
+	Partitions int     `json:"partitions"` // of the block space, that the layout gives it
+	Voter      int     `json:"voter"`      // groups that it votes in
+	Learner    int     `json:"learner"`    // groups that it only follows
+	Leader     int     `json:"leader"`     // groups that it leads
+	// Proposal is the role that it will have when the layout is applied; absent: no change is staged.
+	Proposal *layout.Role `json:"proposal,omitempty"`
+}
+
+// NodeChange is the body of PATCH /v1/nodes/{node}.
+type NodeChange struct {
+	Name string `json:"name"` // 1 to 32 lower-case letters, digits, dots and hyphens
+}
+
+// NodeList is all members, by zone and id.
+type NodeList struct {
+	Nodes []NodeInfo `json:"nodes"`
+	// Waiting are the machines that used an invitation and are no members before somebody accepts them.
+	Waiting []WaitingNode `json:"waiting,omitempty"`
+}
+
+// WaitingNode is a machine that asks to join, in its own words: only its id is proven.
+type WaitingNode struct {
+	ID      string      `json:"id"`
+	Name    string      `json:"name,omitempty"` // that it would like to have
+	Role    layout.Role `json:"place"`          // that it proposes
+	Address string      `json:"address"`        // for other nodes, host:port
+	Version string      `json:"version"`        // of its program
+	Since   time.Time   `json:"since"`
+}
+
+// Blocked is what came of blocking a node.
+type Blocked struct {
+	Node string `json:"node"`
+	Name string `json:"name,omitempty"`
+	// Untold are nodes that have not confirmed yet that they know, and may still listen to it. They hear of it as soon as
+	// they can be reached.
+	Untold []string `json:"untold,omitempty"`
+	// Recover tells that the nodes that are left have no majority: a recovery goes on without the blocked one.
+	Recover bool `json:"recover,omitempty"`
+}
+
+// InviteOptions say how an invitation is to be.
+type InviteOptions struct {
+	ValidFor time.Duration // 0: a day
+	Accept   bool          // the machine is a member as soon as it comes
+}
+
+// NewInvitation is the body of POST /v1/invitations.
+type NewInvitation struct {
+	// ValidForSeconds is how long it can be used; 0: a day.
+	ValidForSeconds float64 `json:"valid_for_seconds,omitempty"`
+	// Accept makes whoever uses it a member at once. Otherwise the machine waits until it is accepted.
+	Accept bool `json:"accept,omitempty"`
+}
+
+// Invitation lets one machine join, once.
+type Invitation struct {
+	Token   string    `json:"token"` // with address and fingerprint of this cluster, and a secret
+	Expires time.Time `json:"expires"`
+	// Addresses are those in the token, by which the machine can reach this node.
+	Addresses []string `json:"addresses"`
+	// Warnings are why a machine elsewhere may not reach it, one line each that says what to do.
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// NewConnection is the body of POST /v1/connections.
+type NewConnection struct {
+	Address string `json:"address"` // host:port, or the host alone for port 3901
+}
+
+// Connection is what was found at an address.
+type Connection struct {
+	Node    string `json:"node"` // that is there
+	Name    string `json:"name,omitempty"`
+	Address string `json:"address"` // host:port
+	Up      bool   `json:"up"`      // it is connected with this node now; otherwise this node goes on trying
+	Error   string `json:"error,omitempty"`
+	// Reached and Nodes are how many nodes this one reaches, itself included, of how many.
+	Reached int `json:"reached"`
+	Nodes   int `json:"nodes"`
+}
+
+// AssignOptions say what role a node is to have; what is nil stays as it is, or as it is staged. They are the body of
+// PATCH /v1/layout/nodes/{node}.
+type AssignOptions struct {
+	Node     string  `json:"-"`
+	Zone     *string `json:"zone,omitempty"`
+	Capacity *int64  `json:"capacity,omitempty"` // bytes for blocks; 0: none. A capacity makes a witness a storage node.
+	Witness  *bool   `json:"witness,omitempty"`  // true: it votes, and its capacity becomes 0
+}
+
+// LayoutView is who holds what, and what would change.
+type LayoutView struct {
+	// Revision names this state of the layout and the proposals; it is opaque. Apply with it takes what was shown, or
+	// nothing.
+	Revision string `json:"revision"`
+	Current  Layout `json:"current"`
+	// Warnings are what the current one cannot use, and why, one line each.
+	Warnings []string      `json:"warnings,omitempty"`
+	Staged   *StagedLayout `json:"staged,omitempty"` // absent: nothing is staged
+}
+
+// Layout is an assignment of the partitions of the block space to nodes. Sizes are in bytes.
+type Layout struct {
+	Epoch          uint64           `json:"epoch"`  // grows with each change; 0: there is none yet
+	Copies         int              `json:"copies"` // of each block, in distinct zones
+	Partitions     int              `json:"partitions"`
+	PartitionBytes int64            `json:"partition_bytes"` // that each partition can hold
+	Usable         int64            `json:"usable"`          // that the cluster can store, each byte counted once
+	Nodes          []layout.NodeUse `json:"nodes"`           // by zone and id
+}
+
+// StagedLayout is what Apply would bring.
+type StagedLayout struct {
+	Proposals []Proposal `json:"proposals"` // by zone and id of the node
+	// Copies are how many of each block there are to be from then on; absent when that does not change.
+	Copies int `json:"copies,omitempty"`
+	// Problems are why the proposals cannot be applied, one line each that says what to change; empty: they can.
+	Problems []string `json:"problems"`
+	// Warnings are what an administrator should know before, one line each.
+	Warnings  []string `json:"warnings,omitempty"`
+	Plan      *Layout  `json:"plan,omitempty"` // absent when there are problems
+	Moves     int      `json:"moves"`          // copies of partitions that a node has to fetch
+	MoveBytes int64    `json:"move_bytes"`     // about how much that is, with what is stored now
+}
+
+// Proposal is a staged change of one node's role.
+type Proposal struct {
+	Node string      `json:"node"`
+	Name string      `json:"name,omitempty"`
+	New  bool        `json:"new"` // the node has no role yet: it has just joined
+	From layout.Role `json:"from"`
+	To   layout.Role `json:"to"`
+}
+
+// StagedCopies are how many copies of each block there are to be with the next layout.
+type StagedCopies struct {
+	Copies int `json:"copies"`
+}
+
+// ApplyOptions say what is to be applied.
+type ApplyOptions struct {
+	// Revision of the layout that was looked at. When it is another one by now, Apply is InUse and changes nothing.
+	// Empty: whatever is staged.
+	Revision string `json:"revision,omitempty"`
+}
+
+// Link is the line from this node to another one. Counts are since this node's start.
+type Link struct {
+	Node    string    `json:"node"`
+	Name    string    `json:"name,omitempty"`
+	Zone    string    `json:"zone"`
+	Address string    `json:"address"`
+	Up      bool      `json:"up"`
+	Since   time.Time `json:"since"`           // it is up, or down, since then
+	Error   string    `json:"error,omitempty"` // why it is down
+	// RTTSeconds is the smoothed round trip, JitterSeconds its mean deviation; 0: not measured.
+	RTTSeconds    float64 `json:"rtt_seconds"`
+	JitterSeconds float64 `json:"jitter_seconds"`
+	Segments      uint64  `json:"segments"` // of TCP that were sent on the present connections
+	Resent        uint64  `json:"resent"`   // of them, those sent again: Resent/Segments is the loss of the line
+	SentBytes     uint64  `json:"sent_bytes"`
+	ReceivedBytes uint64  `json:"received_bytes"`
+	QueuedBytes   int64   `json:"queued_bytes"` // waiting to be sent
+	Dropped       uint64  `json:"dropped"`      // messages that a full queue or a dead line dropped; they are sent again
+}
+
+// LinkList is the links of this node, by zone and id of the other one.
+type LinkList struct {
+	Links []Link `json:"links"`
+}

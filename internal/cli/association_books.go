@@ -1,0 +1,175 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"grange/internal/admin"
+	"grange/internal/association/books"
+)
+
+func (a *app) booksCommand() *cobra.Command {
+	return a.onNode(group("books", "Keep the association's books",
+		a.booksImportCommand(), a.booksBalanceCommand(), a.booksExportCommand(), a.booksReverseCommand(),
+		a.booksCloseCommand()))
+}
+
+func (a *app) membersCommand() *cobra.Command {
+	return a.onNode(group("members", "Import and export the register of members and users",
+		&cobra.Command{
+			Use: "import FILE", Short: "Add and change members and users by a CSV file", Args: exactly("FILE"),
+			Long: "Import reads the columns that export writes. Only \"name\" is needed. FILE \"-\" is the standard input.",
+			RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+				return a.importFile(args[0], func(file []byte) (admin.ImportedLines, error) { return c.ImportMembers(ctx, file) })
+			}),
+		},
+		&cobra.Command{
+			Use: "export", Short: "Print the register as CSV", Args: exactly(),
+			RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+				return a.printFile(c.ExportMembers(ctx))
+			}),
+		}))
+}
+
+func (a *app) importFile(path string, send func([]byte) (admin.ImportedLines, error)) error {
+	in := a.in
+	if path != "-" {
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = f.Close() }()
+		in = f
+	}
+	file, err := io.ReadAll(io.LimitReader(in, books.FileMax+1))
+	if err != nil {
+		return err
+	}
+	if len(file) > books.FileMax {
+		return usage("%s is larger than %d KiB: split it", path, books.FileMax>>10)
+	}
+	n, err := send(file)
+	if err != nil {
+		return err
+	}
+	return a.show(n, func(w io.Writer) {
+		if fmt.Fprintf(w, "lines imported\t%d\n", n.Imported); n.Known > 0 {
+			fmt.Fprintf(w, "in the books already\t%d\n", n.Known)
+		}
+		if n.Reversed > 0 {
+			fmt.Fprintf(w, "reversed earlier\t%d\n", n.Reversed)
+		}
+		for _, note := range n.Notes {
+			fmt.Fprintf(w, "note\t%s\n", note)
+		}
+		if n.Warning != "" {
+			fmt.Fprintf(w, "warning\t%s\n", n.Warning)
+		}
+	})
+}
+
+func (a *app) printFile(f admin.ExportedFile, err error) error {
+	if err != nil {
+		return err
+	}
+	if a.json {
+		return a.show(f, nil)
+	}
+	_, err = a.out.Write(f.Content)
+	return err
+}
+
+func (a *app) booksImportCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "import FILE", Short: "Book the lines of a CSV file: date, text, amount, category", Args: exactly("FILE"),
+		Long: `Import books all lines, or none. A line that the books have already is left out. A header may stand first.
+Money that went out has a minus. The category is a number of the French chart, a name in English or French, a name of
+your own, or "opening" for the money with which the books begin. FILE "-" is the standard input.
+
+    2022-01-01,Bank account,53122.70,opening
+    2022-03-14,Ada Lovelace,15.00,dues
+    2022-04-02,Two disks,-189.90,6063`,
+	}
+	account := c.Flags().String("account", string(books.Bank),
+		"`NUMBER` of the account that the file is about; 530 is cash")
+	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+		return a.importFile(args[0], func(file []byte) (admin.ImportedLines, error) {
+			return client.ImportBooks(ctx, file, *account)
+		})
+	})
+	return c
+}
+
+func yearFlag(c *cobra.Command) *string {
+	return c.Flags().String("year", "", "`YEAR` in which the financial year begins (default: the present one)")
+}
+
+func (a *app) booksBalanceCommand() *cobra.Command {
+	c := &cobra.Command{Use: "balance", Short: "Show the statement and the balance sheet of a year", Args: exactly()}
+	year := yearFlag(c)
+	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+		b, err := client.Balance(ctx, *year)
+		if err != nil {
+			return err
+		}
+		return a.show(b, func(w io.Writer) {
+			state := map[bool]string{false: "provisional", true: "final"}[b.Closed]
+			fmt.Fprintf(w, "year\t%d (%s to %s), %s\n", b.Year, b.First, b.Last, state)
+			fmt.Fprintf(w, "opening balance\t%12s\nincome\t%12s\nexpenses\t%12s\nresult\t%12s\nclosing balance\t%12s\n",
+				b.Opening, b.Income, b.Expenses, b.Result, b.Closing)
+			if b.Warning != "" {
+				fmt.Fprintf(w, "warning\t%s\n", b.Warning)
+			}
+			fmt.Fprintf(w, "\nPART\tACCOUNT\tNAME\t%12s\n", "AMOUNT")
+			for _, line := range b.Accounts {
+				fmt.Fprintf(w, "%s\t%s\t%s\t%12s\n", line.Part, line.Number, line.Name, line.Amount)
+			}
+		})
+	})
+	return c
+}
+
+func (a *app) booksExportCommand() *cobra.Command {
+	c := &cobra.Command{Use: "export", Short: "Print a year of the books for another program", Args: exactly()}
+	year := yearFlag(c)
+	format := c.Flags().String("format", string(books.Entries),
+		"`FORMAT`: pdf or csv for the annual accounts; entries (CSV), fec or hledger for all entries")
+	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+		return a.printFile(client.ExportBooks(ctx, *year, *format))
+	})
+	return c
+}
+
+func (a *app) booksReverseCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "reverse NUMBER", Short: "Cancel an entry, such as 2025-0017, by its opposite", Args: exactly("NUMBER"),
+		RunE: a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+			r, err := client.ReverseEntry(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			return a.show(r, func(w io.Writer) { fmt.Fprintf(w, "%s is reversed by %s\n", r.Entry, r.ReversedBy) })
+		}),
+	}
+}
+
+func (a *app) booksCloseCommand() *cobra.Command {
+	c := &cobra.Command{Use: "close", Short: "Close a year of the books for good", Args: exactly()}
+	year := c.Flags().String("year", "", "`YEAR` in which the financial year begins")
+	yes := c.Flags().Bool("yes", false, "do it: nobody can open the year again")
+	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+		if *year == "" || !*yes {
+			return usage("nobody can open a closed year again: name it with --year, and say --yes")
+		}
+		b, err := client.CloseYear(ctx, *year)
+		if err != nil {
+			return err
+		}
+		return a.show(b, func(w io.Writer) { fmt.Fprintf(w, "%d is closed, with a result of %s\n", b.Year, b.Result) })
+	})
+	return c
+}

@@ -1,0 +1,86 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"grange/internal/association/vote/tally"
+)
+
+func (a *app) voteCommand() *cobra.Command {
+	var given tally.Rules
+	var grades string
+	c := &cobra.Command{
+		Use: "tally FILE", Short: "Count a file of ballots; no node is needed", Args: exactly("FILE"),
+		Long: `Count a file of ballots, or with "-" the standard input. No node is needed.
+
+Each line is one ballot: "ada=Excellent,bob=Good" for majority judgment, or "yes", "no" or "abstain" for a motion.
+A candidate whom a ballot leaves out gets the worst grade. A file that the console has published needs no flags.`,
+		Example: "  grange association vote tally ballots.txt --grades 'Excellent,Good,Fair,Poor,Reject'",
+		RunE: func(_ *cobra.Command, args []string) error {
+			from := a.in
+			if args[0] != "-" {
+				file, err := os.Open(args[0])
+				if err != nil {
+					return err
+				}
+				defer func() { _ = file.Close() }()
+				from = file
+			}
+			given.Grades = tally.List(grades)
+			f, err := tally.Read(from, given)
+			if err != nil {
+				return fmt.Errorf("%s: %w", args[0], err)
+			}
+			for c, ballots := range f.Ungraded { // a mistyped name shows here
+				if ballots > 0 {
+					fmt.Fprintf(a.err, "note: %s has no grade on %d of %d ballots, which counts as %s\n",
+						f.Candidates[c], ballots, len(f.Ballots), f.Grades[len(f.Grades)-1])
+				}
+			}
+			result := f.Count(f.Ballots)
+			return a.show(struct {
+				tally.Rules
+				tally.Result
+			}{f.Rules, result}, func(w io.Writer) { printTally(w, f.Rules, result) })
+		},
+	}
+	c.Flags().StringVar(&grades, "grades", "", "the grades, the best first, with commas between them")
+	c.Flags().IntVar(&given.Seats, "seats", 0, "how many candidates are elected (default 1)")
+	c.Flags().StringVar((*string)(&given.Majority), "majority", "",
+		"what a motion needs: simple (the default), absolute, or a fraction such as 2/3")
+	return group("vote", "Check the result of a vote", c)
+}
+
+func printTally(w io.Writer, rules tally.Rules, r tally.Result) {
+	if m := r.Motion; m != nil {
+		outcome := "Rejected"
+		if m.Adopted {
+			outcome = "Adopted"
+		}
+		fmt.Fprintf(w, "%s: %d yes, %d no, %d abstain (%s majority)\n", outcome, m.Yes, m.No, m.Abstain, rules.Majority)
+		return
+	}
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "RANK\tCANDIDATE\tMEDIAN\tRESULT")
+	for _, p := range r.Ranking {
+		var result []string
+		if p.Elected {
+			result = append(result, "elected")
+		} else if p.Undecided {
+			result = append(result, "undecided")
+		}
+		if p.Tied {
+			result = append(result, "tied")
+		}
+		fmt.Fprintf(table, "%d\t%s\t%s\t%s\n", p.Rank, p.Candidate, p.Median, cmp.Or(strings.Join(result, ", "), "-"))
+	}
+	_ = table.Flush() // as with all that is printed
+	fmt.Fprintf(w, "Ballots: %d. Seats: %d.\n", r.Ballots, rules.Seats)
+}

@@ -1,0 +1,247 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"grange/internal/admin"
+	"grange/internal/netx/dnscheck"
+)
+
+func (a *app) dnsCommand() *cobra.Command {
+	return a.onNode(group("dns", "Manage DNS zones, records and providers, and check the names", a.dnsCheckCommand(),
+		a.dnsCertificatesCommand(), a.dnsZoneCommand(), a.dnsRecordCommand(), a.dnsSecondaryCommand(),
+		a.dnsProviderCommand()))
+}
+
+func (a *app) dnsCertificatesCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "certificates", Short: "List the certificates of the names, and when they end", Args: exactly(),
+		RunE: a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+			all, err := client.Certificates(ctx)
+			if err != nil {
+				return err
+			}
+			return a.show(all, func(w io.Writer) {
+				fmt.Fprintln(w, "NAME\tENDS\t")
+				for _, c := range all {
+					ends := "none yet"
+					if !c.Ends.IsZero() {
+						ends = c.Ends.Local().Format(time.DateOnly)
+					}
+					fmt.Fprintf(w, "%s\t%s\t%s\n", c.Name, ends, strings.TrimSpace(c.Error+" "+c.Remedy))
+				}
+			})
+		}),
+	}
+}
+
+// CheckedName is what the domain name system says of a name.
+type CheckedName struct {
+	admin.DNSName
+
+	Addresses []string `json:"addresses"`       // to which it leads
+	Problem   string   `json:"error,omitempty"` // why nobody finds the nodes by it; empty: all is well
+}
+
+// CheckedDNS is what "dns check" found.
+type CheckedDNS struct {
+	Names   []CheckedName `json:"names"`
+	Records []string      `json:"records"` // that are missing, as in a zone file
+	// Advised are missing records by which devices would find calendars and contacts.
+	Advised []string `json:"advised,omitempty"`
+	// Delegations are those of the zones that the nodes serve.
+	Delegations []admin.DNSDelegation `json:"delegations,omitempty"`
+	// Advice stands for the records that Grange publishes itself, which are not in Records.
+	Advice []string `json:"advice,omitempty"`
+}
+
+func (a *app) dnsCheckCommand() *cobra.Command {
+	var server string
+	var addresses []string
+	c := &cobra.Command{
+		Use: "check", Short: "Tell which DNS records are missing or wrong, in a form to paste", Args: exactly(),
+		Long: "Check looks up the names that follow from the settings, the domains of sites and the hosts of routes, and " +
+			"compares where they\nlead with the addresses that the other zones reach (see \"grange reach\").",
+	}
+	c.Flags().StringVar(&server, "server", "", "name server to ask, `HOST:PORT`, instead of the one of this machine")
+	c.Flags().StringArrayVar(&addresses, "address", nil,
+		"`IP` address at which nodes are reached from outside, instead of what they know; may be repeated")
+	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+		d, err := client.DNS(ctx)
+		if err != nil {
+			return err
+		}
+		if len(addresses) > 0 {
+			d = admin.DNS{Names: d.Names, Services: d.Services, Addresses: addresses}
+			for i := range d.Names {
+				d.Names[i].Expected = nil
+			}
+		}
+		ours, err := parseAddresses(d.Addresses)
+		if err != nil {
+			return err
+		}
+		found := checkNames(ctx, resolverAt(server), d)
+		found.Advised = missingServices(ctx, resolverAt(server), d.Services)
+		published, err := readPublishedZones(ctx, client)
+		if err != nil {
+			return err
+		}
+		found.Delegations = published.checkDelegations(ctx, client)
+		found.Records, found.Advice = published.split(found.Records)
+		found.Advised, _ = published.split(found.Advised)
+		if err := a.show(found, func(w io.Writer) { found.write(w, ours) }); err != nil {
+			return err
+		}
+		if wrong := len(found.wrong()); wrong > 0 {
+			return fmt.Errorf("%s of %d do not lead to your nodes", counted(int64(wrong), "name"), len(found.Names))
+		}
+		return nil
+	})
+	return c
+}
+
+func parseAddresses(texts []string) (all []netip.Addr, err error) {
+	for _, text := range texts {
+		ip, err := netip.ParseAddr(text)
+		if err != nil {
+			return nil, usage("--address: %q is no IP address", text)
+		}
+		all = append(all, ip.Unmap())
+	}
+	return all, nil
+}
+
+// resolverAt asks the name server at an address; empty: the one of this machine.
+func resolverAt(server string) *net.Resolver {
+	if server == "" {
+		return net.DefaultResolver
+	}
+	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, server)
+	}}
+}
+
+// lookupTimeout is how long a name server may take.
+const lookupTimeout = 10 * time.Second
+
+// expectedFor returns where a name should lead. A node of an older release tells one list for all names.
+func expectedFor(name admin.DNSName, d admin.DNS) []netip.Addr {
+	if name.Expected == nil {
+		name.Expected = d.Addresses
+	}
+	expected, _ := parseAddresses(name.Expected) // they come from the node, or were checked
+	return expected
+}
+
+func checkName(ctx context.Context, r *net.Resolver, name admin.DNSName, d admin.DNS) CheckedName {
+	measured, _ := parseAddresses(d.Measured) // they come from the node
+	unmeasured, _ := parseAddresses(d.Unmeasured)
+	right := slices.Concat(expectedFor(name, d), unmeasured)
+	found, problem := dnscheck.Check(ctx, r, name.Name, slices.Concat(right, measured))
+	checked := CheckedName{DNSName: name, Addresses: []string{}, Problem: string(problem)}
+	for _, ip := range found {
+		checked.Addresses = append(checked.Addresses, ip.String())
+		if problem == "" && slices.Contains(measured, ip) && !slices.Contains(right, ip) {
+			checked.Problem = string(dnscheck.NotReached)
+		}
+	}
+	return checked
+}
+
+func checkNames(ctx context.Context, r *net.Resolver, wanted admin.DNS) *CheckedDNS {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	d := &CheckedDNS{Names: make([]CheckedName, len(wanted.Names)), Records: []string{}}
+	var together errgroup.Group
+	together.SetLimit(16)
+	for i, name := range wanted.Names {
+		together.Go(func() error {
+			d.Names[i] = checkName(ctx, r, name, wanted)
+			return nil
+		})
+	}
+	_ = together.Wait() // nobody fails
+	for _, n := range d.wrong() {
+		for _, ip := range expectedFor(n.DNSName, wanted) {
+			if n.Problem == string(dnscheck.NoAnswer) {
+				continue
+			}
+			kind := "A   "
+			if ip.Is6() {
+				kind = "AAAA"
+			}
+			d.Records = append(d.Records, fmt.Sprintf("%-40s 3600 IN %s %s", n.Name+".", kind, ip))
+		}
+	}
+	return d
+}
+
+// missingServices gives the records of RFC 6764 that the name server does not show.
+func missingServices(ctx context.Context, r *net.Resolver, services []admin.DNSService) (records []string) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	for _, s := range services {
+		name, host := s.Name+".", s.Host+"."
+		_, found, _ := r.LookupSRV(ctx, "", "", name)
+		if !slices.ContainsFunc(found, func(f *net.SRV) bool { return f.Target == host && f.Port == s.Port }) {
+			records = append(records, fmt.Sprintf("%-40s 3600 IN SRV  0 1 %d %s", name, s.Port, host))
+		}
+		if texts, _ := r.LookupTXT(ctx, name); !slices.Contains(texts, "path="+s.Path) {
+			records = append(records, fmt.Sprintf("%-40s 3600 IN TXT  %q", name, "path="+s.Path))
+		}
+	}
+	return records
+}
+
+func (d *CheckedDNS) wrong() (all []CheckedName) {
+	for _, n := range d.Names {
+		if n.Problem != "" {
+			all = append(all, n)
+		}
+	}
+	return all
+}
+
+func (d *CheckedDNS) write(w io.Writer, ours []netip.Addr) {
+	if len(d.Names) == 0 {
+		fmt.Fprintln(w, "No names are set up: \"grange setup\" asks for them.")
+		return
+	}
+	fmt.Fprintln(w, "NAME\tFOR\tLEADS TO\t")
+	for _, n := range d.Names {
+		state := "ok"
+		if n.Problem != "" {
+			state = n.Problem
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", n.Name, n.For, strings.Join(n.Addresses, ", "), state)
+	}
+	switch {
+	case len(ours) == 0:
+		fmt.Fprintln(w, "\nThe nodes know no address that is reached from outside: see \"grange reach\", or say --address.")
+	case len(d.Records) > 0:
+		fmt.Fprintln(w, "\nRecords to add where your domains are managed, in place of others of the same names:")
+		for _, r := range d.Records {
+			fmt.Fprintln(w, r)
+		}
+	}
+	if len(d.Advised) > 0 {
+		fmt.Fprintln(w, "\nWith these records, phones find calendars and contacts by a mail address alone:")
+		fmt.Fprintln(w, strings.Join(d.Advised, "\n"))
+	}
+	writeAdvice(w, d.Advice)
+	for i := range d.Delegations {
+		fmt.Fprintln(w)
+		writeDelegation(w, &d.Delegations[i])
+	}
+}

@@ -1,0 +1,140 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"grange/internal/admin"
+)
+
+func (a *app) groupCommand() *cobra.Command {
+	return a.onNode(group("group", "Manage groups of people",
+		a.groupCreateCommand(), a.groupListCommand(), a.groupShowCommand(), a.groupAddCommand(), a.groupRemoveCommand(),
+		a.groupDeleteCommand()))
+}
+
+func (a *app) groupCreateCommand() *cobra.Command {
+	var n admin.NewPeopleGroup
+	c := &cobra.Command{
+		Use: "create NAME", Short: "Make a group of people", Args: exactly("NAME"),
+	}
+	f := c.Flags()
+	f.StringVar(&n.Title, "title", "", "`NAME` as people write it, such as \"The choir\"")
+	f.StringVar(&n.Description, "description", "", "`TEXT` that says what it is for")
+	f.BoolVar(&n.Account, "account", false, "the group has buckets and sites of its own")
+	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+		n.Name = args[0]
+		g, err := client.CreatePeopleGroup(ctx, n)
+		if err != nil {
+			return err
+		}
+		return a.showGroup(g)
+	})
+	return c
+}
+
+func (a *app) showGroup(g admin.PeopleGroup) error {
+	return a.show(g, func(w io.Writer) {
+		fmt.Fprintf(w, "group\t%s\n", g.Name)
+		for _, row := range []struct{ name, value string }{{"name", g.Title}, {"description", g.Description}} {
+			if row.value != "" {
+				fmt.Fprintf(w, "%s\t%s\n", row.name, row.value)
+			}
+		}
+		members := make([]string, 0, len(g.Members))
+		for _, m := range g.Members {
+			if slices.Contains(g.Managers, m) {
+				m += " (looks after it)"
+			}
+			members = append(members, m)
+		}
+		fmt.Fprintf(w, "members\t%s\n", strings.Join(members, ", "))
+	})
+}
+
+func (a *app) groupListCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Short: "List the groups", Args: exactly(),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+			groups, err := c.PeopleGroups(ctx)
+			if err != nil {
+				return err
+			}
+			return a.show(admin.PeopleGroupList{Groups: groups}, func(w io.Writer) {
+				fmt.Fprintln(w, "NAME\tTITLE\tMEMBERS\tDESCRIPTION")
+				for _, g := range groups {
+					fmt.Fprintf(w, "%s\t%s\t%d\t%s\n", g.Name, g.Title, g.Count, g.Description)
+				}
+			})
+		}),
+	}
+}
+
+func (a *app) groupShowCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "show GROUP", Short: "Show a group with its members", Args: exactly("GROUP"),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			g, err := c.PeopleGroup(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			return a.showGroup(g)
+		}),
+	}
+}
+
+func (a *app) groupAddCommand() *cobra.Command {
+	var m admin.PeopleMember
+	c := &cobra.Command{
+		Use: "add GROUP PERSON", Short: "Make a person a member of a group", Args: exactly("GROUP", "PERSON"),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			if err := c.AddMember(ctx, args[0], args[1], m); err != nil {
+				return err
+			}
+			if !m.Manager { // she may have been one
+				defer a.tellLeftBehind(ctx, c, args[1])
+			}
+			g, err := c.PeopleGroup(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			return a.showGroup(g)
+		}),
+	}
+	c.Flags().BoolVar(&m.Manager, "manager", false, "she looks after the group: invites, and takes people out")
+	return c
+}
+
+func (a *app) groupRemoveCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "remove GROUP PERSON", Short: "Take a person out of a group", Args: exactly("GROUP", "PERSON"),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			if err := c.RemoveMember(ctx, args[0], args[1]); err != nil {
+				return err
+			}
+			defer a.tellLeftBehind(ctx, c, args[1])
+			g, err := c.PeopleGroup(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			return a.showGroup(g)
+		}),
+	}
+}
+
+func (a *app) groupDeleteCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "delete GROUP", Short: "Delete a group without members", Args: exactly("GROUP"),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			if err := c.DeletePeopleGroup(ctx, args[0]); err != nil {
+				return err
+			}
+			return a.deleted("group", args[0])
+		}),
+	}
+}

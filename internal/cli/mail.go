@@ -1,0 +1,260 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"grange/internal/admin"
+	"grange/internal/mail/mta"
+	"grange/internal/mail/mta/mtasts"
+	"grange/internal/mail/mta/outbound"
+)
+
+func (a *app) mailCommand() *cobra.Command {
+	return a.onNode(group("mail", "Look after mail: domains, addresses, the queue",
+		group("domain", "Say for which domains the nodes take and send mail",
+			a.mailDomainAddCommand(), a.mailDomainListCommand(), a.mailExitCommand(), a.mailSTSCommand(),
+			a.mailRotateCommand(),
+			a.mailRemoveCommand("domain", "Remove a domain that has no addresses", (*admin.Client).RemoveMailDomain)),
+		group("address", "Give people and groups their addresses",
+			a.mailAddressAddCommand(), a.mailAddressListCommand(), a.mailAddressSetCommand(),
+			a.mailRemoveCommand("address", "Remove an address; nobody else will get it", (*admin.Client).RemoveMailAddress)),
+		a.mailCheckCommand(), a.mailQueueCommand(), a.mailTraceCommand(), a.mailLimitsCommand(),
+		a.mailSelectionCommand("retry", "Try queued mail now", "Trying", (*admin.Client).RetryMail),
+		a.mailSelectionCommand("drop", "Remove mail from the queue, without a notice", "Dropped", (*admin.Client).DropMail),
+		a.mailStopCommand("stop", "Keep a person's mail from leaving", true),
+		a.mailStopCommand("resume", "Let a person's mail leave again, with what she has queued", false),
+	))
+}
+
+func mailOwnerFlags(c *cobra.Command, o *admin.MailOwner) {
+	c.Flags().StringVar(&o.Person, "person", "", "`NAME` of the person whose it is")
+	c.Flags().StringVar(&o.Group, "group", "", "`NAME` of the group whose it is")
+}
+
+func mailOwner(o admin.MailOwner) string {
+	if o.Group != "" {
+		return "the group " + o.Group
+	}
+	return cmp.Or(o.Person, "the association")
+}
+
+func (a *app) showMailDomain(d admin.MailDomain, err error) error {
+	if err != nil {
+		return err
+	}
+	return a.show(d, func(w io.Writer) {
+		fmt.Fprintf(w, "The mail of %s leaves %s. The domain needs these DNS records:\n\n", d.Name, mailExit(d.Exit))
+		for _, r := range d.Records {
+			fmt.Fprintln(w, r)
+		}
+		fmt.Fprintln(w, "\n\"grange mail check\" tells which are still missing.")
+	})
+}
+
+func mailExit(e mta.Exit) string {
+	var parts []string
+	for _, p := range [][2]string{
+		{"from ", strings.Join(e.Nodes, " or ")}, {"at ", e.Source}, {"as ", e.Host}, {"through ", e.Relay.URL()},
+	} {
+		if p[1] != "" {
+			parts = append(parts, p[0]+p[1])
+		}
+	}
+	return cmp.Or(strings.Join(parts, " "), "by the default exit")
+}
+
+func (a *app) mailDomainAddCommand() *cobra.Command {
+	var o admin.MailOwner
+	c := &cobra.Command{
+		Use: "add DOMAIN", Short: "Add a domain, and print the DNS records that it needs", Args: exactly("DOMAIN"),
+		Long: "The domain is the association's, unless you name a person or a group: they can then add addresses to it.",
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			return a.showMailDomain(c.AddMailDomain(ctx, admin.NewMailDomain{Name: args[0], MailOwner: o}))
+		}),
+	}
+	mailOwnerFlags(c, &o)
+	return c
+}
+
+func (a *app) mailDomainListCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Short: "List the domains", Args: exactly(),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+			all, err := c.MailDomains(ctx)
+			if err != nil {
+				return err
+			}
+			return a.show(all, func(w io.Writer) {
+				fmt.Fprintln(w, "DOMAIN\tOWNER\tMTA-STS\tMAIL LEAVES")
+				for _, d := range all {
+					fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", d.Name, mailOwner(d.MailOwner), d.STS, mailExit(d.Exit))
+				}
+			})
+		}),
+	}
+}
+
+func (a *app) mailExitCommand() *cobra.Command {
+	var e mta.Exit
+	var relay, user, passwordFile string
+	var reset bool
+	c := &cobra.Command{
+		Use: "exit DOMAIN", Short: "Say by which node, tunnel or relay the mail of a domain leaves", Args: exactly("DOMAIN"),
+		Long: "This replaces the whole exit. The default is the exit of the association's first domain. If that has none,\n" +
+			"every node sends directly.",
+		Example: "  grange mail domain exit example.org --node barn --source 10.8.0.2 --host out.example.org\n" +
+			"  grange mail domain exit example.org --relay smtps://relay.example.net --user barn --password-file -",
+	}
+	f := c.Flags()
+	f.StringSliceVar(&e.Nodes, "node", nil, "`NODE` that may send; may be repeated")
+	f.StringVar(&e.Source, "source", "", "`IP` address that the node sends from, such as that of a tunnel")
+	f.StringVar(&e.Host, "host", "", "`NAME` of the address that other servers see (default: mail.host)")
+	f.StringVar(&relay, "relay", "", "`URL` of a relay: smtps://HOST for port 465, smtp://HOST for 587, or with a port")
+	f.StringVar(&user, "user", "", "`NAME` to log in with at the relay")
+	f.StringVar(&passwordFile, "password-file", "", "`FILE` with the password at the relay, or \"-\"")
+	f.StringVar(&e.SPFInclude, "spf-include", "", "`DOMAIN` that the relay's provider names for SPF records")
+	f.BoolVar(&reset, "default", false, "go back to the default")
+	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) (err error) {
+		if reset == (len(e.Nodes) > 0 || e.Host+relay != "") {
+			return usage("say either --default, or at least one of --node, --host and --relay")
+		}
+		password := ""
+		if passwordFile != "" {
+			if password, err = a.readSecret(passwordFile); err != nil {
+				return err
+			}
+		}
+		if relay+user != "" {
+			if e.Relay, err = outbound.ParseRelay(relay, user, password); err != nil {
+				return usage("--relay: %w", err)
+			}
+		}
+		return a.showMailDomain(client.ChangeMailDomain(ctx, args[0], admin.MailDomainChange{Exit: &e}))
+	})
+	return c
+}
+
+func (a *app) mailSTSCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "mta-sts DOMAIN MODE", Short: "Ask other servers to insist on TLS: enforce, testing or none",
+		Args: exactly("DOMAIN", "MODE"),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			return a.showMailDomain(c.ChangeMailDomain(ctx, args[0], admin.MailDomainChange{STS: mtasts.Mode(args[1])}))
+		}),
+	}
+}
+
+func (a *app) mailRotateCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "rotate-key DOMAIN", Short: "Draw the next DKIM key; it signs once DNS shows it", Args: exactly("DOMAIN"),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			return a.showMailDomain(c.ChangeMailDomain(ctx, args[0], admin.MailDomainChange{RotateKey: true}))
+		}),
+	}
+}
+
+func (a *app) mailRemoveCommand(
+	what, short string, remove func(*admin.Client, context.Context, string) error,
+) *cobra.Command {
+	return &cobra.Command{
+		Use: "remove " + strings.ToUpper(what), Short: short, Args: exactly(strings.ToUpper(what)),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			if err := remove(c, ctx, args[0]); err != nil {
+				return err
+			}
+			return a.deleted(what, args[0])
+		}),
+	}
+}
+
+func mailAddressFlags(c *cobra.Command, s *admin.MailAddress) {
+	c.Flags().StringSliceVar(&s.Forward, "forward", nil, "`ADDRESS` that gets a copy; may be repeated")
+	c.Flags().BoolVar(&s.MembersOnly, "members-only", false, "only the members of the group may write to it")
+}
+
+func mailRecipients(s admin.MailAddress) string {
+	all := s.Forward
+	if s.MailOwner != (admin.MailOwner{}) {
+		all = append([]string{mailOwner(s.MailOwner)}, all...)
+	}
+	if s.MembersOnly {
+		all[0] += " (from members only)"
+	}
+	return strings.Join(all, ", ")
+}
+
+func (a *app) mailAddressAddCommand() *cobra.Command {
+	var s admin.MailAddress
+	c := &cobra.Command{
+		Use: "add ADDRESS", Short: "Add an address of a person or a group, or one that forwards", Args: exactly("ADDRESS"),
+		Example: "  grange mail address add ada@example.org --person ada\n" +
+			"  grange mail address add board@example.org --group board\n" +
+			"  grange mail address add treasurer@example.org --forward ada@example.org",
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) (err error) {
+			s.Address = args[0]
+			if s, err = c.AddMailAddress(ctx, s); err != nil {
+				return err
+			}
+			return a.show(s, func(w io.Writer) { fmt.Fprintf(w, "Mail for %s goes to %s.\n", s.Address, mailRecipients(s)) })
+		}),
+	}
+	mailOwnerFlags(c, &s.MailOwner)
+	mailAddressFlags(c, &s)
+	return c
+}
+
+func (a *app) mailAddressSetCommand() *cobra.Command {
+	var s admin.MailAddress
+	c := &cobra.Command{
+		Use: "set ADDRESS", Short: "Change where an address forwards to, or who may write to it", Args: exactly("ADDRESS"),
+		Example: "  grange mail address set ada@example.org --forward ''",
+	}
+	mailAddressFlags(c, &s)
+	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+		var ch admin.MailAddressChange
+		ifGiven(c, "forward", &ch.Forward, s.Forward)
+		ifGiven(c, "members-only", &ch.MembersOnly, s.MembersOnly)
+		if ch == (admin.MailAddressChange{}) {
+			return usage("say what changes, with --forward or --members-only")
+		}
+		if err := client.ChangeMailAddress(ctx, args[0], ch); err != nil {
+			return err
+		}
+		return a.show(ch, func(w io.Writer) { fmt.Fprintf(w, "Changed %s.\n", args[0]) })
+	})
+	return c
+}
+
+func (a *app) mailAddressListCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "list [DOMAIN]", Short: "List the addresses", Args: optional("DOMAIN"),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			all, err := c.MailAddresses(ctx, cmp.Or(args...))
+			if err != nil {
+				return err
+			}
+			return a.show(all, func(w io.Writer) {
+				fmt.Fprintln(w, "ADDRESS\tGOES TO")
+				for _, s := range all {
+					fmt.Fprintf(w, "%s\t%s\n", s.Address, mailRecipients(s))
+				}
+			})
+		}),
+	}
+}
+
+// optional takes one argument or none.
+func optional(name string) cobra.PositionalArgs {
+	return func(c *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return nil
+		}
+		return exactly(name)(c, args)
+	}
+}

@@ -1,0 +1,249 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"grange/internal/admin"
+	"grange/internal/cluster/layout"
+)
+
+func (a *app) nodeCommand() *cobra.Command {
+	return a.onNode(group("node", "Invite nodes to the cluster, look at them and expel them",
+		a.nodeInviteCommand(), a.nodeAcceptCommand(), a.nodeListCommand(), a.nodeConnectCommand(),
+		a.nodeRenameCommand(), a.nodeRestartCommand(), a.nodeForgetCommand(), a.nodeBlockCommand()))
+}
+
+func (a *app) nodeInviteCommand() *cobra.Command {
+	var o admin.InviteOptions
+	c := &cobra.Command{
+		Use: "invite", Short: "Print a token with which one machine can ask to join the cluster", Args: exactly(),
+		Long: "Invite prints the token alone on standard output, and what to do with it on standard error. A token is of " +
+			"use once.\n" +
+			"The machine that uses it waits, and learns nothing of the cluster, until you accept it. With --accept it is a " +
+			"member at\n" +
+			"once, and so is whoever else gets hold of the token first: carry such a token yourself. With cluster.share_key " +
+			"a new\nmember is sent the encryption keys.",
+	}
+	c.Flags().DurationVar(&o.ValidFor, "valid-for", 24*time.Hour, "`DURATION` in which the token can be used")
+	c.Flags().BoolVar(&o.Accept, "accept", false, "accept whoever uses the token, without asking")
+	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+		i, err := client.Invite(ctx, o)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(a.err, "This token lets one machine ask to join, until %s. On that machine:\n\n"+
+			"    grange server --zone ZONE --capacity SIZE --join -\n\n"+
+			"(where a package has started the node: grange setup --zone ZONE --join -)\n"+
+			"and give it the token when it asks. ", day(i.Expires))
+		if !o.Accept {
+			fmt.Fprint(a.err, "It says by which id it waits. Then, on any node: \"grange node accept ID\".\n")
+		}
+		fmt.Fprint(a.err, "Last, \"grange layout apply\" gives it its place.\n")
+		for _, warning := range i.Warnings {
+			fmt.Fprintf(a.err, "\nWARNING: %s\n", warning)
+		}
+		return a.show(i, func(w io.Writer) { fmt.Fprintln(w, i.Token) })
+	})
+	return c
+}
+
+func (a *app) nodeAcceptCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "accept NODE", Short: "Make a machine that asks to join a member of the cluster", Args: exactly("NODE"),
+		Long: "Accept is for a machine that you know: members read and write everything that is not encrypted by its " +
+			"owner. NODE is the\n" +
+			"id that the machine shows itself, in its log and at /health; compare it, since the name is only what it " +
+			"calls itself.",
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			m, err := c.Accept(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			return a.show(m, func(w io.Writer) {
+				fmt.Fprintf(w, "node %s is a member. \"grange layout apply\" gives it its place: %s in %s\n",
+					admin.Called(m.Name, m.ID), capacity(m.Role), m.Role.Zone)
+			})
+		}),
+	}
+}
+
+func (a *app) nodeBlockCommand() *cobra.Command {
+	var yes bool
+	c := &cobra.Command{
+		Use: "block NODE", Short: "Shut out a machine that was stolen, at once and for ever", Args: exactly("NODE"),
+		Long: "Block is for a machine in strange hands. Nobody in the cluster listens to it any more, whatever it holds or " +
+			"votes for. It\n" +
+			"counts as lost, and cannot come back: the machine could, with an empty data directory and a new token.",
+	}
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+		if !yes {
+			if !a.terminal {
+				return usage("there is no terminal to ask on: say --yes")
+			}
+			if err := a.ask(fmt.Sprintf("Shut out node %s for ever?", args[0])); err != nil {
+				return err
+			}
+		}
+		b, err := client.Block(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		for _, n := range b.Untold {
+			fmt.Fprintf(a.err, "WARNING: node %s does not answer, and may listen to it until it does.\n", n)
+		}
+		return a.show(b, func(w io.Writer) {
+			if b.Recover {
+				fmt.Fprint(w, "The nodes that are left have no majority, and decide nothing more: say \"grange recover\" now.\n")
+			}
+			fmt.Fprintf(w, "node %s is shut out. Next:\n"+
+				"  1. \"grange layout apply\" gives its work to others; \"grange node forget\" takes it off the list after that.\n"+
+				"  2. Change what it knew: access keys, webhooks, the key of backups. docs/operate.md, \"A stolen machine\", has "+
+				"the list.\n",
+				admin.Called(b.Name, b.Node))
+		})
+	})
+	return c
+}
+
+func (a *app) nodeListCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Short: "List the nodes of the cluster", Args: exactly(),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+			l, err := c.Machines(ctx)
+			if err != nil {
+				return err
+			}
+			return a.show(l, func(w io.Writer) {
+				writeNodes(w, l.Nodes, time.Now())
+				for _, m := range l.Waiting {
+					fmt.Fprintf(w, "%s\t%s\twaits to be accepted\t%s\n", or(m.Role.Zone), admin.Called(m.Name, m.ID),
+						capacity(m.Role))
+				}
+			})
+		}),
+	}
+}
+
+func (a *app) nodeConnectCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "connect ADDRESS", Short: "Tell this node that another member is at an address", Args: exactly("ADDRESS"),
+		Long: "Connect is for nodes that lost each other because all of them moved. ADDRESS is a host, or host:port\n" +
+			"where it is not port 3901. Once two know each other they tell each other of the rest, so one command\n" +
+			"for each node that is alone is enough. It is remembered, and works while the cluster cannot decide. Who\n" +
+			"answers there has to prove that it is a member.",
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			found, err := c.Connect(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			return a.show(found, func(w io.Writer) {
+				fmt.Fprintf(w, "node %s is at %s, and this node reaches %d of %d nodes now\n",
+					admin.Called(found.Name, found.Node), found.Address, found.Reached, found.Nodes)
+				if !found.Up {
+					fmt.Fprintf(w, "it is not connected yet, and is tried again and again: %s\n", or(found.Error))
+				}
+			})
+		}),
+	}
+}
+
+func (a *app) nodeRenameCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "rename NODE NAME", Short: "Give a node another name", Args: exactly("NODE", "NAME"),
+		Long: "Rename changes what a node is called, here and in logs; its id stays. NAME has 1 to 32 lower-case letters, " +
+			"digits, dots\n" +
+			"and hyphens. No two nodes have the same; that of one that was forgotten can be given again.",
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			n, err := c.Rename(ctx, args[0], args[1])
+			if err != nil {
+				return err
+			}
+			return a.show(n, func(w io.Writer) { fmt.Fprintf(w, "node %s is called %s now\n", admin.ShortID(n.ID), n.Name) })
+		}),
+	}
+}
+
+func (a *app) nodeForgetCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "forget NODE", Short: "Expel a node that holds nothing, or refuse one that waits", Args: exactly("NODE"),
+		Long: "Forget takes a node off the list of members: its key is not listened to from then on. NODE is its name, its " +
+			"id, or as\n" +
+			"much of the beginning as no other node has. A node that votes or has a place in the layout stays: a machine " +
+			"that was\n" +
+			"stolen is for \"grange node block\".",
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			if err := c.Forget(ctx, args[0]); err != nil {
+				return err
+			}
+			return a.deleted("node", args[0])
+		}),
+	}
+}
+
+// writeNodes writes a table of nodes.
+func writeNodes(w io.Writer, nodes []admin.NodeInfo, now time.Time) {
+	fmt.Fprintln(w, "ZONE\tNODE\tSTATE\tCAPACITY\tPARTITIONS\tVOTES\tLEADS\tRTT\tVERSION\tADDRESS\tSTAGED")
+	for _, n := range nodes {
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%d\t%d\t%s\t%s\t%s\t%s\n", or(n.Zone), admin.Called(n.Name, n.ID),
+			nodeState(n, now), capacity(n.Role),
+			n.Partitions, n.Voter, n.Leader, milliseconds(n.RTTSeconds), or(n.Version), or(n.Address), staged(n.Proposal))
+	}
+}
+
+func nodeState(n admin.NodeInfo, now time.Time) string {
+	state := "down"
+	if n.Up {
+		state = "up"
+	}
+	if n.Blocked {
+		state = "blocked"
+	}
+	if !n.Since.IsZero() {
+		state += " " + admin.Span(now.Sub(n.Since))
+	}
+	if n.Self {
+		state += ", asked"
+	}
+	return state
+}
+
+// capacity is what a node stores, in words where it stores nothing.
+func capacity(r layout.Role) string {
+	switch {
+	case r == layout.Role{}:
+		return "-"
+	case r.Witness:
+		return "witness"
+	case r.Capacity == 0:
+		return "gateway"
+	}
+	return size(r.Capacity)
+}
+
+func staged(r *layout.Role) string {
+	if r == nil {
+		return "-"
+	}
+	return capacity(*r) + " in " + r.Zone
+}
+
+func milliseconds(seconds float64) string {
+	if seconds <= 0 {
+		return "-"
+	}
+	return fmt.Sprintf("%.3g ms", seconds*1000)
+}
+
+// or is s, or a dash for nothing.
+func or(s string) string {
+	if s == "" {
+		return "-"
+	}
+	return s
+}

@@ -1,0 +1,95 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"grange/internal/admin"
+	"grange/internal/lib/textfile"
+)
+
+var (
+	serviceWords = map[admin.Service]string{
+		admin.ServiceGoesOn: "All requests go on.",
+		admin.ServicePartly: "Some content cannot be read or written.",
+		admin.ServiceWaits:  "Requests wait until the nodes that are down are back.",
+		admin.ServiceStops:  "Requests stop until \"grange recover\", or a restore.",
+	}
+	contentWords = map[admin.Content]string{
+		admin.ContentSafe:     "Nothing is lost.",
+		admin.ContentUnproven: "Something may be lost: the others have not proven that they have everything.",
+		admin.ContentAway:     "Something is left only on nodes that are down, and what they missed may be lost.",
+		admin.ContentLost:     "CONTENT IS LOST, unless a backup has it.",
+	}
+)
+
+func (a *app) layoutWhatIfCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "what-if", Short: "Tell what the loss of each zone and each node would mean now", Args: exactly(),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+			all, err := c.WhatIf(ctx)
+			if err != nil {
+				return err
+			}
+			return a.show(all, func(w io.Writer) {
+				if len(all.Down) > 0 {
+					fmt.Fprintf(w, "Down already: %s.\n", strings.Join(all.Down, ", "))
+				}
+				for _, l := range slices.Concat(all.Zones, all.Nodes) {
+					what := "zone"
+					if l.Node != "" {
+						what = "node"
+					}
+					fmt.Fprintf(w, "Without %s %s: %s %s Copies within reach: %d", what, l.Name, contentWords[l.Content],
+						serviceWords[l.Service], l.Copies)
+					for _, f := range l.Fewer {
+						fmt.Fprintf(w, ", and %d in %d of the buckets", f.Copies, f.Buckets)
+					}
+					fmt.Fprintln(w, ".")
+				}
+			})
+		}),
+	}
+}
+
+func (a *app) bucketSettingCommand() *cobra.Command {
+	var file string
+	var remove bool
+	c := &cobra.Command{
+		Use: "setting BUCKET SETTING", Short: "Show or change the policy, lifecycle or another setting of a bucket",
+		Long: fmt.Sprintf("Setting reads and writes the documents of S3 without an access key: JSON for the policy, else "+
+			"XML.\nSETTING is one of %v.", admin.Settings),
+		Args: exactly("BUCKET", "SETTING"),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) (err error) {
+			bucket, name := args[0], admin.Setting(args[1])
+			var document []byte
+			if file != "" {
+				if document, err = textfile.Read(file); err != nil {
+					return err
+				}
+				if len(document) == 0 {
+					return usage("the file is empty: --remove removes a setting")
+				}
+			}
+			if file != "" || remove {
+				if err := c.SetBucketSetting(ctx, bucket, name, admin.BucketSetting{Document: string(document)}); err != nil {
+					return err
+				}
+			}
+			s, err := c.BucketSetting(ctx, bucket, name)
+			if err != nil {
+				return err
+			}
+			return a.show(s, func(w io.Writer) { fmt.Fprintln(w, s.Document) })
+		}),
+	}
+	c.Flags().StringVar(&file, "set", "", "`FILE` with the new document")
+	c.Flags().BoolVar(&remove, "remove", false, "remove the setting")
+	c.MarkFlagsMutuallyExclusive("set", "remove")
+	return c
+}

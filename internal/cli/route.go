@@ -1,0 +1,206 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"grange/internal/admin"
+)
+
+func (a *app) routeCommand() *cobra.Command {
+	return a.onNode(group("route", "Manage the hosts whose requests go to other programs, such as a chat",
+		a.routeAddCommand(), a.routeListCommand(), a.routeShowCommand(), a.routeChangeCommand(), a.routeRemoveCommand()))
+}
+
+// placesFlag is one of a pair of flags that say together where programs run: each --zone belongs to the --to before it.
+type placesFlag struct {
+	places *[]admin.NewProgram
+	zone   bool
+}
+
+// Type implements pflag.Value.
+func (placesFlag) Type() string { return "string" }
+
+// String implements pflag.Value.
+func (placesFlag) String() string { return "" }
+
+// Set implements pflag.Value.
+func (f placesFlag) Set(text string) error {
+	last := len(*f.places) - 1
+	switch {
+	case !f.zone:
+		*f.places = append(*f.places, admin.NewProgram{URL: text})
+	case last < 0 || (*f.places)[last].Zone != "":
+		return errors.New("write it behind the --to that it belongs to")
+	default:
+		(*f.places)[last].Zone = text
+	}
+	return nil
+}
+
+// routeFlags are those that add and change share. What is not given stays as it is.
+func routeFlags(flags *pflag.FlagSet, ch *admin.RouteChange) (given func()) {
+	flags.Var(placesFlag{places: &ch.Backends}, "to",
+		"`URL` where the program runs; may be repeated for others that stand in for it")
+	flags.Var(placesFlag{places: &ch.Backends, zone: true}, "zone",
+		"`ZONE` whose nodes reach the --to before it; left out: every node does")
+	health := flags.String("health", "",
+		"`PATH` that the program answers when it is well; \"\": it has to take connections")
+	anything := flags.Bool("any-certificate", false, "take whatever certificate a program with an https URL shows")
+	login := flags.StringArray("login", nil,
+		"`GROUP` whose members may use the program, once they have logged in; may be repeated; '*': every member; \"\": "+
+			"requests pass without a login")
+	return func() {
+		if flags.Changed("health") {
+			ch.Health = health
+		}
+		if flags.Changed("any-certificate") {
+			ch.AnyCertificate = anything
+		}
+		if flags.Changed("login") {
+			groups := slices.DeleteFunc(*login, func(name string) bool { return name == "" })
+			ch.Login = &groups
+		}
+	}
+}
+
+func (a *app) routeAddCommand() *cobra.Command {
+	var n admin.NewRoute
+	c := &cobra.Command{
+		Use: "add NAME --to URL [--zone ZONE]", Short: "Pass the requests for a host on to another program",
+		Args: exactly("NAME"),
+		Long: "Add lets every node pass the requests for a host on to a program that runs beside grange, such as a\n" +
+			"chat or a wiki. The program can be in one home only: nodes of other zones reach it by way of those of its\n" +
+			"zone. *.example.org stands for all names with one word more that have no route of their own.",
+		Example: "  grange route add chat.example.org --to http://10.0.0.5:8008 --zone berlin\n" +
+			"  grange route add wiki.example.org --to http://10.0.0.6:3000 --zone berlin --to http://10.1.0.6:3000 " +
+			"--zone lyon\n" +
+			"  grange route add notes.example.org --to http://127.0.0.1:8080 --login choir --login board",
+	}
+	given := routeFlags(c.Flags(), &n.RouteChange)
+	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+		if len(n.Backends) == 0 {
+			return usage("--to is missing: it is where the program runs")
+		}
+		given()
+		n.Host = args[0]
+		if _, err := client.AddRoute(ctx, n); err != nil {
+			return err
+		}
+		return a.showRoute(ctx, client, n.Host)
+	})
+	return c
+}
+
+func (a *app) routeChangeCommand() *cobra.Command {
+	var ch admin.RouteChange
+	c := &cobra.Command{
+		Use: "change HOST", Short: "Change where the requests for a host go", Args: exactly("HOST"),
+		Long: "Change sets what is given, and leaves the rest as it is. --to replaces all places where the program runs.",
+	}
+	given := routeFlags(c.Flags(), &ch)
+	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+		if given(); ch.Backends == nil && ch.Health == nil && ch.AnyCertificate == nil &&
+			ch.Login == nil {
+			return usage("say what to change: --to, --health, --login or --any-certificate")
+		}
+		if _, err := client.ChangeRoute(ctx, args[0], ch); err != nil {
+			return err
+		}
+		return a.showRoute(ctx, client, args[0])
+	})
+	return c
+}
+
+func (a *app) routeShowCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "show HOST", Short: "Show a route, and how its programs are", Args: exactly("HOST"),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			return a.showRoute(ctx, c, args[0])
+		}),
+	}
+}
+
+func (a *app) showRoute(ctx context.Context, c *admin.Client, host string) error {
+	r, err := c.Route(ctx, host)
+	if err != nil {
+		return err
+	}
+	return a.show(r, func(w io.Writer) {
+		fmt.Fprintf(w, "host\t%s\n", r.Host)
+		for _, b := range r.Backends {
+			fmt.Fprintf(w, "to\t%s\n", programLine(b))
+		}
+		if r.Health != "" {
+			fmt.Fprintf(w, "health\t%s\n", r.Health)
+		}
+		if r.AnyCertificate {
+			fmt.Fprintln(w, "certificate\tany")
+		}
+		if len(r.Login) > 0 {
+			fmt.Fprintf(w, "login\t%s\n", strings.Join(r.Login, ", "))
+		}
+	})
+}
+
+// programLine says where a program runs, and how it is.
+func programLine(b admin.Program) string {
+	where := b.URL
+	if b.Zone != "" {
+		where += " in " + b.Zone
+	}
+	return where + ": " + programHealth(b)
+}
+
+func programHealth(b admin.Program) string {
+	switch {
+	case b.State == admin.ProgramAnswers:
+		return "answers"
+	case b.State == admin.ProgramUnknown:
+		return "not known yet"
+	case b.Since == nil:
+		return b.Error
+	default:
+		return fmt.Sprintf("fails for %s: %s", admin.Span(time.Since(*b.Since)), b.Error)
+	}
+}
+
+func (a *app) routeListCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Short: "List the routes, and how their programs are", Args: exactly(),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+			routes, err := c.Routes(ctx)
+			if err != nil {
+				return err
+			}
+			return a.show(admin.RouteList{Routes: routes}, func(w io.Writer) {
+				fmt.Fprintln(w, "HOST\tTO\tZONE\tLOGIN\tHEALTH")
+				for _, r := range routes {
+					for _, b := range r.Backends {
+						fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", r.Host, b.URL, b.Zone, strings.Join(r.Login, ","), programHealth(b))
+					}
+				}
+			})
+		}),
+	}
+}
+
+func (a *app) routeRemoveCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "remove HOST", Short: "Remove the route of a host; the program itself is not touched", Args: exactly("HOST"),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			if err := c.RemoveRoute(ctx, args[0]); err != nil {
+				return err
+			}
+			return a.deleted("route", args[0])
+		}),
+	}
+}

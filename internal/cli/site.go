@@ -1,0 +1,312 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"grange/internal/admin"
+)
+
+func (a *app) siteCommand() *cobra.Command {
+	return a.onNode(group("site", "Publish web sites",
+		a.siteCreateCommand(), a.siteDeployCommand(), a.siteListCommand(), a.siteShowCommand(), a.siteVersionsCommand(),
+		a.siteRollbackCommand(), a.siteDomainCommand(), a.sitePasswordCommand(), a.siteFreezeCommand(), a.siteThawCommand(),
+		a.siteDeleteCommand()))
+}
+
+func (a *app) siteCreateCommand() *cobra.Command {
+	var n admin.NewSite
+	c := &cobra.Command{
+		Use: "create NAME --account ACCOUNT", Short: "Make an empty site", Args: exactly("NAME"),
+		Long: "Create makes a site, and a bucket of the same name that holds its files. Publish with \"grange site " +
+			"deploy\", " +
+			"or with any S3\nclient: what lies in the bucket is shown. Everybody can read it.",
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			if n.Account == "" {
+				return usage("--account is missing: a site belongs to an account")
+			}
+			n.Name = args[0]
+			one, err := c.CreateSite(ctx, n)
+			if err != nil {
+				return err
+			}
+			return a.showSite(one)
+		}),
+	}
+	c.Flags().StringVar(&n.Account, "account", "", "`ACCOUNT` that owns the site")
+	c.Flags().StringArrayVar(&n.Domains, "domain", nil, "`DOMAIN` of its own, such as example.org; may be repeated")
+	return c
+}
+
+func (a *app) showSite(one admin.Site) error {
+	return a.show(one, func(w io.Writer) {
+		fmt.Fprintf(w, "site\t%s\naccount\t%s\n", one.Name, one.Account)
+		if one.URL == "" {
+			fmt.Fprintln(w, "address\t(this node shows no sites: start it with --web-listen :3902)")
+		} else {
+			fmt.Fprintf(w, "address\t%s\n", one.URL)
+		}
+		if len(one.Domains) > 0 {
+			fmt.Fprintf(w, "domains\t%s\n", strings.Join(one.Domains, ", "))
+		}
+		fmt.Fprintf(w, "files\t%d, %s with what is kept of earlier releases\n", one.Files, humanize.IBytes(uint64(one.Bytes)))
+		if one.Password {
+			fmt.Fprintln(w, "password\tvisitors are asked for it")
+		}
+		if one.Frozen != "" {
+			fmt.Fprintf(w, "frozen\t%s\n", one.Frozen)
+		}
+	})
+}
+
+func (a *app) siteListCommand() *cobra.Command {
+	var account string
+	c := &cobra.Command{
+		Use: "list", Short: "List the sites", Args: exactly(),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+			sites, err := c.Sites(ctx, account)
+			if err != nil {
+				return err
+			}
+			return a.show(admin.SiteList{Sites: sites}, func(w io.Writer) {
+				fmt.Fprintln(w, "NAME\tACCOUNT\tFILES\tSIZE\tADDRESS")
+				for _, x := range sites {
+					address := x.URL
+					if len(x.Domains) > 0 {
+						address = strings.Join(x.Domains, ", ")
+					}
+					if x.Frozen != "" {
+						address = "frozen: " + x.Frozen
+					}
+					fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\n", x.Name, x.Account, x.Files, humanize.IBytes(uint64(x.Bytes)), address)
+				}
+			})
+		}),
+	}
+	c.Flags().StringVar(&account, "account", "", "only the sites of this `ACCOUNT`")
+	return c
+}
+
+func (a *app) siteShowCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "show SITE", Short: "Show a site", Args: exactly("SITE"),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			one, err := c.Site(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			return a.showSite(one)
+		}),
+	}
+}
+
+func (a *app) siteVersionsCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "versions SITE", Short: "List the releases of a site, the newest first", Args: exactly("SITE"),
+		Long: "Versions lists what a site was, each with an address at which it can still be seen by those who know it. " +
+			"Files " +
+			"that have\nchanged are kept for 30 days; the lifecycle configuration of the bucket says so, and can say otherwise.",
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			all, err := c.Releases(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			return a.show(admin.ReleaseList{Releases: all}, func(w io.Writer) {
+				fmt.Fprintln(w, "RELEASE\tWHEN\tFILES\tCHANGED\tDELETED\tADDRESS\tMESSAGE")
+				for _, r := range all {
+					fmt.Fprintf(w, "%d\t%s\t%d\t%d\t%d\t%s\t%s\n", r.Number, r.Time.Local().Format("2006-01-02 15:04"), r.Files,
+						r.Changed, r.Deleted, r.URL, r.Message)
+				}
+			})
+		}),
+	}
+}
+
+func (a *app) siteRollbackCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "rollback SITE [RELEASE]", Short: "Make a site what it was in an earlier release",
+		Long: "Rollback goes back to a release, or to the one before the present one, in one step. That is a new " +
+			"release, so " +
+			"that one can go\nforth again.",
+		Args: oneOrTwo("SITE", "RELEASE"),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			number := uint64(0)
+			if len(args) > 1 {
+				var err error
+				if number, err = strconv.ParseUint(args[1], 10, 64); err != nil || number == 0 {
+					return usage("%q is no number of a release: \"grange site versions %s\" lists them", args[1], args[0])
+				}
+			}
+			r, err := c.RollbackSite(ctx, args[0], number)
+			if err != nil {
+				return err
+			}
+			return a.show(r, func(w io.Writer) {
+				fmt.Fprintf(w, "%s is %s: release %d, with %s.\n", args[0], r.Message, r.Number, counted(r.Files, "file"))
+			})
+		}),
+	}
+}
+
+// oneOrTwo checks the arguments of a command whose last one may be left out.
+func oneOrTwo(first, second string) cobra.PositionalArgs {
+	return func(c *cobra.Command, args []string) error {
+		if len(args) == 2 {
+			return exactly(first, second)(c, args)
+		}
+		return exactly(first)(c, args)
+	}
+}
+
+// counted is a number of things, with an s where there are several.
+func counted(n int64, thing string) string {
+	if n == 1 {
+		return "1 " + thing
+	}
+	return fmt.Sprintf("%d %ss", n, thing)
+}
+
+func (a *app) siteDomainCommand() *cobra.Command {
+	change := func(use, short string, of func(domain string) admin.SiteChange) *cobra.Command {
+		return &cobra.Command{
+			Use: use + " SITE DOMAIN", Short: short, Args: exactly("SITE", "DOMAIN"),
+			RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+				one, err := c.ChangeSite(ctx, args[0], of(args[1]))
+				if err != nil {
+					return err
+				}
+				return a.showSite(one)
+			}),
+		}
+	}
+	return group("domain", "Give a site domains of its own",
+		change("add", "Show a site under a domain, which must lead to a node of this cluster",
+			func(d string) admin.SiteChange { return admin.SiteChange{AddDomains: []string{d}} }),
+		change("remove", "Take a domain from a site",
+			func(d string) admin.SiteChange { return admin.SiteChange{RemoveDomains: []string{d}} }))
+}
+
+func (a *app) sitePasswordCommand() *cobra.Command {
+	var file string
+	var none bool
+	c := &cobra.Command{
+		Use: "password SITE", Short: "Ask visitors of a site for a password", Args: exactly("SITE"),
+		Long: "Password reads the new password from standard input, or from a file: all users of a machine see the words " +
+			"of a " +
+			"command.",
+	}
+	c.Flags().StringVar(&file, "file", "", "`FILE` with the password")
+	c.Flags().BoolVar(&none, "none", false, "let everybody in again")
+	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+		password := ""
+		if !none {
+			var err error
+			if password, err = a.readPassword(file); err != nil {
+				return err
+			}
+		}
+		one, err := client.ChangeSite(ctx, args[0], admin.SiteChange{Password: &password})
+		if err != nil {
+			return err
+		}
+		return a.showSite(one)
+	})
+	return c
+}
+
+// readPassword reads a password from a file, or from standard input.
+func (a *app) readPassword(file string) (string, error) {
+	if file == "" && a.terminal {
+		fmt.Fprint(a.err, "Password for the site: ")
+	}
+	line, err := a.readSecretLine(cmp.Or(file, "-"))
+	if err == nil && line == "" {
+		err = usage("the password is empty: say --none to let everybody in")
+	}
+	return line, err
+}
+
+func (a *app) siteFreezeCommand() *cobra.Command {
+	var reason string
+	c := &cobra.Command{
+		Use: "freeze SITE --reason TEXT", Short: "Show visitors a page with the reason instead of a site",
+		Args: exactly("SITE"),
+		Long: "Freeze is for a site that deceives people. It holds on all nodes at once, whoever changes the site, and " +
+			"for its " +
+			"name also\nwhen it is deleted and made anew. \"grange site thaw\" shows it again.",
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			if reason == "" {
+				return usage("--reason is missing: visitors read it")
+			}
+			one, err := c.ChangeSite(ctx, args[0], admin.SiteChange{Frozen: &reason})
+			if err != nil {
+				return err
+			}
+			return a.showSite(one)
+		}),
+	}
+	c.Flags().StringVar(&reason, "reason", "", "`TEXT` that visitors read, such as \"it asked for passwords of a bank\"")
+	return c
+}
+
+func (a *app) siteThawCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "thaw SITE", Short: "Show a frozen site again", Args: exactly("SITE"),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			one, err := c.ChangeSite(ctx, args[0], admin.SiteChange{Frozen: new(string)})
+			if err != nil {
+				return err
+			}
+			return a.showSite(one)
+		}),
+	}
+}
+
+func (a *app) siteDeleteCommand() *cobra.Command {
+	var confirmed string
+	c := &cobra.Command{
+		Use: "delete SITE --confirm SITE", Short: "Delete a site with its files and earlier releases", Args: exactly("SITE"),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			if confirmed != args[0] {
+				return usage("all files of the site are deleted, with its earlier releases: say --confirm %s", args[0])
+			}
+			if err := c.DeleteSite(ctx, args[0]); err != nil {
+				return err
+			}
+			return a.deleted("site", args[0])
+		}),
+	}
+	c.Flags().StringVar(&confirmed, "confirm", "", "`NAME` of the site once more")
+	return c
+}
+
+// theSite is the site that is named, or the only one.
+func theSite(ctx context.Context, c *admin.Client, args []string) (string, error) {
+	if len(args) > 1 {
+		return args[1], nil
+	}
+	sites, err := c.Sites(ctx, "")
+	if err != nil {
+		return "", err
+	}
+	var names []string
+	for _, one := range sites {
+		names = append(names, one.Name)
+	}
+	switch len(names) {
+	case 0:
+		return "", errors.New("there is no site yet: make one with \"grange site create\"")
+	case 1:
+		return names[0], nil
+	default:
+		return "", usage("say to which site: %s", strings.Join(names, ", "))
+	}
+}

@@ -1,0 +1,102 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"grange/internal/admin"
+)
+
+func (a *app) webhookCommand() *cobra.Command {
+	return a.onNode(group("webhook", "Manage the addresses that are told of events in buckets",
+		a.webhookSetCommand(), a.webhookListCommand(), a.webhookDeleteCommand()))
+}
+
+func (a *app) webhookSetCommand() *cobra.Command {
+	var n admin.NewWebhook
+	var sign bool
+	var secretFile string
+	c := &cobra.Command{
+		Use: "set NAME --url URL", Short: "Set up a webhook, or replace the one of that name",
+		Args: exactly("NAME"),
+		Long: "Set lets buckets of the accounts name the webhook in their notification configuration, by the ARN that is " +
+			"shown. Who may name it\n" +
+			"can have it told what its program believes, so give it to those whose events it is for. Every node must be able\n" +
+			"to reach the URL. With --sign its messages are signed by the rules of standardwebhooks.com; the secret is " +
+			"shown once.",
+	}
+	c.Flags().StringVar(&n.URL, "url", "", "`URL` that events are posted to")
+	c.Flags().StringArrayVar(&n.Accounts, "account", nil,
+		"`ACCOUNT` whose buckets may have it told, \"*\" for all; may be repeated; default: as it was, or else all")
+	c.Flags().BoolVar(&sign, "sign", false, "sign messages with a new secret")
+	c.Flags().StringVar(&secretFile, "secret-file", "", "`FILE` with the secret to sign messages with, instead of --sign")
+	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+		switch {
+		case n.URL == "":
+			return usage("--url is missing: it is where events are posted to")
+		case sign && secretFile != "":
+			return usage("use --sign for a new secret, or --secret-file for one that exists")
+		case sign:
+			n.Secret = "new"
+		case secretFile != "":
+			secret, err := a.readSecretWord(secretFile)
+			if err != nil {
+				return err
+			}
+			n.Secret = secret
+		}
+		w, err := client.SetWebhook(ctx, args[0], n)
+		if err != nil {
+			return err
+		}
+		return a.show(w, func(out io.Writer) {
+			fmt.Fprintf(out, "webhook\t%s\nurl\t%s\narn\t%s\naccounts\t%s\n", w.Name, w.URL, w.ARN, webhookAccounts(w))
+			if w.Secret != "" {
+				fmt.Fprintf(out, "secret\t%s\n", w.Secret)
+			}
+		})
+	})
+	return c
+}
+
+// webhookAccounts shows whose buckets may have the webhook told.
+func webhookAccounts(w admin.Webhook) string {
+	if len(w.Accounts) == 0 {
+		return "(undecided)"
+	}
+	return strings.Join(w.Accounts, ",")
+}
+
+func (a *app) webhookListCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Short: "List the webhooks", Args: exactly(),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+			webhooks, err := c.Webhooks(ctx)
+			if err != nil {
+				return err
+			}
+			return a.show(admin.WebhookList{Webhooks: webhooks}, func(w io.Writer) {
+				fmt.Fprintln(w, "NAME\tSIGNED\tACCOUNTS\tARN\tURL")
+				for _, x := range webhooks {
+					fmt.Fprintf(w, "%s\t%t\t%s\t%s\t%s\n", x.Name, x.Sign, webhookAccounts(x), x.ARN, x.URL)
+				}
+			})
+		}),
+	}
+}
+
+func (a *app) webhookDeleteCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "delete NAME", Short: "Remove a webhook, with the events that wait for it", Args: exactly("NAME"),
+		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			if err := c.DeleteWebhook(ctx, args[0]); err != nil {
+				return err
+			}
+			return a.deleted("webhook", args[0])
+		}),
+	}
+}

@@ -1,0 +1,105 @@
+package object
+
+import (
+	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/indexpb"
+	"grange/internal/lib/id"
+)
+
+func (c *change) deleteMany(p *indexpb.DeleteMany) (*indexpb.Result, error) {
+	all := engine.Accept()
+	for _, d := range p.GetDeletes() {
+		one, err := c.delete(d)
+		if err != nil {
+			return nil, err
+		}
+		all.Results = append(all.Results, one)
+	}
+	return all, nil
+}
+
+func (c *change) delete(p *indexpb.Delete) (*indexpb.Result, error) {
+	c.tx.CorrectDate(&p.Modified)
+	c.tx.Made = p.Modified
+	if !soundKey(p.GetKey()) ||
+		!soundID(p.GetVersionId(), len(id.Version{})) || !soundID(p.GetOwner(), len(id.Account{})) {
+		return engine.Refuse(engine.Invalid), nil
+	}
+	ch, err := c.chain(p.GetKey())
+	if err != nil {
+		return nil, err
+	}
+	if p.VersionId != nil {
+		return ch.deleteVersion(p)
+	}
+	return ch.deleteObject(p, byClient)
+}
+
+// deleteObject removes the object as the bucket's versioning says. (S3: "Deleting object versions from a
+// versioning-enabled bucket", "… from a versioning-suspended bucket")
+func (ch *chain) deleteObject(p *indexpb.Delete, events removal) (*indexpb.Result, error) {
+	if code := ch.mayChange(p.GetCondition(), true); code != engine.OK {
+		return engine.Refuse(code), nil
+	}
+	replaced, err := ch.replaced()
+	if err != nil {
+		return nil, err
+	}
+	if replaced != nil {
+		if err := ch.remove(replaced); err != nil {
+			return nil, err
+		}
+	}
+	if ch.state.Versioning == engine.Unversioned {
+		if replaced == nil {
+			return engine.Accept(), nil
+		}
+		return ch.wrote(replaced, false), ch.tell(events.gone, ch.key, replaced)
+	}
+	marker := &indexpb.Record{DeleteMarker: true, Modified: p.GetModified(), Owner: p.GetOwner()}
+	ch.name(marker, p.GetRandom())
+	if err := ch.push(marker); err != nil {
+		return nil, err
+	}
+	return ch.wrote(marker, true), ch.tell(events.marked, ch.key, marker)
+}
+
+// deleteVersion removes one version for good, unless it is locked. A version that does not exist is no error: deleting
+// is idempotent in S3.
+func (ch *chain) deleteVersion(p *indexpb.Delete) (*indexpb.Result, error) {
+	rec, err := ch.byID(id.Version(p.GetVersionId()))
+	if err != nil {
+		return nil, err
+	}
+	live := rec
+	if rec != nil && rec.DeleteMarker {
+		live = nil
+	}
+	if code := check(p.GetCondition(), live); code != engine.OK {
+		return engine.Refuse(code), nil
+	}
+	if rec == nil {
+		return engine.Accept(), nil
+	}
+	// Without a delete marker an earlier version may be the present one again.
+	if (ch.isHead(rec) || ch.head == nil && rec.DeleteMarker) && ch.isBlocked(p.GetCondition(), true) {
+		return engine.Refuse(engine.FileLocked), nil
+	}
+	if locked(rec.GetLock(), ch.tx.NotAfter(p.GetNow()), p.GetBypass()) {
+		return engine.Refuse(engine.Locked), nil
+	}
+	if err := ch.remove(rec); err != nil {
+		return nil, err
+	}
+	return ch.wrote(rec, false), ch.tell(EventDelete, ch.key, rec)
+}
+
+func (ch *chain) byID(v id.Version) (*indexpb.Record, error) {
+	if ch.head != nil && recordID(ch.head) == v {
+		return ch.head, nil
+	}
+	if !ch.hasOthers() {
+		return nil, nil
+	}
+	return ch.otherByID(ch.bucket, ch.key, v)
+}

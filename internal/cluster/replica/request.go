@@ -1,0 +1,274 @@
+package replica
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
+	"grange/internal/lib/id"
+)
+
+// Hint is what a request is likely about, before anything of it was checked. A wrong hint costs a question that nobody
+// reads the answer of.
+type Hint struct {
+	// Reads says that the request reads a group: that is asked while the catalog still is, if Likely is set.
+	Reads bool
+	// Likely is the group that will be read, by what this node remembers of the catalog, and the question that will be
+	// asked of it first; nil: that is not known. along is the View.Along of another node. An error says that nothing is
+	// known.
+	Likely func(remembered catalog.View, along int) (id.Group, index.Query, error)
+	// Again says that the request can be carried out anew, and that it succeeds only by what it reads or changes in an
+	// index. It may then be decided by what this node remembers of the catalog, without a round trip; when it fails, and
+	// Doubtful says so, the caller carries it out again.
+	Again bool
+}
+
+// Request is how one request reads and changes groups. Its reads share one barrier of the catalog and one of each
+// group. That is sound since each began after the request did, and those of groups when the catalog was what decides;
+// what is read after a command of the request is asked for anew; a request that reads, waits for something outside and
+// reads again must not be one. What a client may do is decided behind the catalog's barrier before any command is
+// proposed, or see Hint.Again.
+type Request struct {
+	*Groups
+	begun    bool            // else nothing is shared, and nothing below is used
+	ctx      context.Context //nolint:containedctx // it is that of the request, which this is
+	hint     Hint
+	wait     sync.WaitGroup // for what was begun on a guess
+	mu       sync.Mutex
+	cancel   context.CancelFunc // of what was begun on a guess; nil: nothing was
+	claim    claim              // of a request that reads, from its first read on
+	ended    bool
+	guessed  bool
+	barriers []*barrier // few: one of each group, or more where generations of reads end
+	early    *earlyAnswer
+	trusting bool   // what this node remembers of the catalog decides, until a command was carried out
+	basis    uint64 // the revision of the catalog at the first look there; 0: there was none
+}
+
+// Begin begins a request. The caller ends it.
+func (gs *Groups) Begin(ctx context.Context, h Hint) *Request {
+	return &Request{Groups: gs, begun: true, ctx: ctx, hint: h, trusting: h.Again}
+}
+
+// Apart is for who begins no request, such as a worker: each read and each command is one by itself.
+func (gs *Groups) Apart() *Request { return &Request{Groups: gs} }
+
+// End waits until nothing goes on that was begun for the request.
+func (r *Request) End() {
+	r.mu.Lock()
+	r.ended = true
+	cancel := r.cancel
+	r.mu.Unlock()
+	if cancel != nil {
+		cancel()
+		r.wait.Wait()
+	}
+	r.claim.leave()
+}
+
+// barrier is one that was begun; err and the end of it are known when done is closed.
+type barrier struct {
+	group      id.Group
+	generation uint64 // of the reads, when it began
+	catalog    uint64 // the revision of the catalog here, when it began
+	done       chan struct{}
+	err        error
+}
+
+// earlyAnswer is the answer to a question that was asked on a guess.
+type earlyAnswer struct {
+	barrier
+	query  index.Query
+	answer index.Answer
+	node   id.Node
+}
+
+// enter begins a read of blocks. One in a request that reads belongs to the generation in which the request first asked
+// for anything, so that what it was told then is good for all of it. Other requests can last long, and keep no garbage
+// from being deleted.
+func (r *Request) enter() claim {
+	if !r.hint.Reads {
+		return r.readers.enter()
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case r.ended:
+		return r.readers.enter()
+	case r.claim.of == nil:
+		r.claim = r.readers.enter()
+	}
+	return r.claim.again()
+}
+
+// ReadCatalog is a linearizable view of the catalog.
+func (r *Request) ReadCatalog(ctx context.Context) (catalog.View, error) {
+	ctx, cancel := r.Hold(ctx)
+	defer cancel()
+	if err := r.awaitCatalog(ctx); err != nil {
+		return catalog.View{}, Unavailable(ctx, fmt.Errorf("read catalog: %w", err))
+	}
+	return r.o.Catalog.View(), nil
+}
+
+func (r *Request) awaitCatalog(ctx context.Context) error {
+	if trusted, err := r.trust(); trusted || err != nil {
+		return err
+	}
+	claim := r.enter()
+	defer claim.leave()
+	r.guess(claim.generation) //nolint:contextcheck // it lasts as long as the request, not as this read
+	return r.await(ctx, id.SystemGroup, claim.generation)
+}
+
+// await returns when the local replica has everything that was acknowledged before the request began. The generation is
+// that of the read.
+func (r *Request) await(ctx context.Context, g id.Group, generation uint64) error {
+	if !r.begun {
+		return r.o.Proposer.Barrier(ctx, g)
+	}
+	revision, err := r.o.Catalog.View().Revision()
+	if err != nil {
+		return err
+	}
+	b, first := r.barrier(g, generation, revision)
+	if first {
+		r.cross(ctx, b)
+		return b.err
+	}
+	select {
+	case <-b.done:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if b.err != nil { // its asker may have had less time
+		return r.o.Proposer.Barrier(ctx, g)
+	}
+	return nil
+}
+
+// cross runs a barrier.
+func (gs *Groups) cross(ctx context.Context, b *barrier) {
+	began := time.Now()
+	b.err = gs.o.Proposer.Barrier(ctx, b.group)
+	if b.group == id.SystemGroup {
+		gs.barrierTook.Store(int64(time.Since(began)))
+	}
+	close(b.done)
+}
+
+// barrier is the request's barrier of a group; first tells that the caller has to run it. One that began in an earlier
+// generation than the read does not count: the state behind it may name blocks that are not kept for this read. Nor
+// does one that began before the catalog was what it is now: who replaces an object and then lets others read it must
+// not have them see the old one.
+func (r *Request) barrier(g id.Group, generation, catalog uint64) (b *barrier, first bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, b := range r.barriers {
+		if b.group == g && (b.generation == generation && b.catalog == catalog || g == id.SystemGroup) {
+			return b, false
+		}
+	}
+	b = &barrier{group: g, generation: generation, catalog: catalog, done: make(chan struct{})}
+	r.barriers = append(r.barriers, b)
+	return b, true
+}
+
+// changed forgets the request's barriers of a group, to which it sent a command: what it reads next is to include that.
+func (r *Request) changed(g id.Group) {
+	if !r.begun {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.barriers = slices.DeleteFunc(r.barriers, func(b *barrier) bool { return b.group == g })
+	r.early = nil
+}
+
+// guessPays is how long a barrier of the catalog takes at least where it pays to ask the index at the same time.
+const guessPays = 100 * time.Microsecond
+
+// guess asks the group that the hint leads to, by what this node remembers of the catalog. What is asked is used only
+// once the catalog has confirmed that this is the group.
+func (r *Request) guess(generation uint64) {
+	if !r.hint.Reads || r.hint.Likely == nil || !r.firstGuess() {
+		return
+	}
+	if took := time.Duration(r.barrierTook.Load()); took > 0 && took < guessPays {
+		return
+	}
+	remembered := r.o.Catalog.View()
+	revision, err := remembered.Revision()
+	if err != nil {
+		return // the catalog will say
+	}
+	g, q, err := r.hint.Likely(remembered, r.o.ContentAlong)
+	switch {
+	case err != nil:
+	case r.o.Holds(g):
+		if b, first := r.barrier(g, generation, revision); first {
+			r.ahead(func(ctx context.Context) { r.cross(ctx, b) })
+		}
+	case q != nil && r.others(g):
+		e := &earlyAnswer{
+			barrier: barrier{group: g, generation: generation, catalog: revision, done: make(chan struct{})}, query: q,
+		}
+		r.mu.Lock()
+		r.early = e
+		r.mu.Unlock()
+		r.ahead(func(ctx context.Context) {
+			defer close(e.done)
+			e.answer, e.node, e.err = r.askReplicas(ctx, index.Question{Group: g, Query: q})
+		})
+	}
+}
+
+func (r *Request) firstGuess() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	first := !r.guessed
+	r.guessed = true
+	return first
+}
+
+// ahead does what was guessed beside the request, until that ends.
+func (r *Request) ahead(work func(context.Context)) {
+	ctx, cancel := context.WithCancel(r.ctx)
+	r.mu.Lock()
+	r.cancel = cancel
+	r.mu.Unlock()
+	r.wait.Go(func() { work(ctx) })
+}
+
+// takeEarly is the answer to a question that was asked on a guess, if it was this one, for a read of the generation,
+// and the catalog is what it was then; see barrier. It is given once.
+func (r *Request) takeEarly(ctx context.Context, q index.Query, generation uint64) *earlyAnswer {
+	if !r.begun {
+		return nil
+	}
+	r.mu.Lock()
+	e := r.early
+	if e == nil || e.generation != generation || !reflect.DeepEqual(e.query, q) {
+		r.mu.Unlock()
+		return nil
+	}
+	r.early = nil
+	r.mu.Unlock()
+	if revision, err := r.o.Catalog.View().Revision(); err != nil || e.catalog != revision {
+		return nil
+	}
+	select {
+	case <-e.done:
+	case <-ctx.Done():
+		return nil
+	}
+	if e.err != nil {
+		return nil
+	}
+	return e
+}

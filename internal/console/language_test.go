@@ -1,0 +1,164 @@
+package console
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
+)
+
+func TestLanguagesHaveTheSameTexts(t *testing.T) {
+	all := readLanguages(readAssets(), "The Barn").all
+	place := regexp.MustCompile(`\{\d\}`)
+	for _, l := range all[1:] {
+		for key, text := range all[0].texts {
+			other, ok := l.texts[key]
+			if !ok {
+				t.Errorf("%s has no text %q", l.Code, key)
+				continue
+			}
+			want, got := place.FindAllString(text, -1), place.FindAllString(other, -1)
+			slices.Sort(want)
+			slices.Sort(got)
+			if !slices.Equal(want, got) && key != "date" {
+				t.Errorf("%s, %q: values %v, want %v", l.Code, key, got, want)
+			}
+		}
+		for key := range l.texts {
+			if _, ok := all[0].texts[key]; !ok {
+				t.Errorf("%s has a text %q that %s has not", l.Code, key, all[0].Code)
+			}
+		}
+	}
+}
+
+// constants are those of a type in a package beside this one.
+func constants(t *testing.T, dir, typeName string) (values []string) {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(dir, "*.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range files {
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ast.Inspect(file, func(n ast.Node) bool {
+			spec, ok := n.(*ast.ValueSpec)
+			if !ok {
+				return true
+			}
+			if kind, ok := spec.Type.(*ast.Ident); ok && kind.Name == typeName && len(spec.Values) == 1 {
+				if value, ok := spec.Values[0].(*ast.BasicLit); ok {
+					text, _ := strconv.Unquote(value.Value)
+					values = append(values, text)
+				}
+			}
+			return true
+		})
+	}
+	if len(values) == 0 {
+		t.Fatalf("%s has no constants of the type %s", dir, typeName)
+	}
+	return values
+}
+
+// Texts whose keys are put together are those of every refusal, every line of the journal, and so on. All others stand
+// in a template or in the code, as they are.
+func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
+	wanted := map[string]bool{}
+	for prefix, values := range map[string][]string{
+		"refused.": constants(t, "../identity/people", "Code"), "did.": constants(t, "../identity/people", "Action"),
+		"purpose.": constants(t, "../identity/people", "Purpose"), "field.": constants(t, ".", "Field"),
+		"role.": constants(t, "../mail/mailbox", "Role"), "rule.": constants(t, "../mail/mailbox/filter", "Field"),
+		"import.": constants(t, "../mail/mailbox/migrate", "State"),
+		"office.": constants(t, "../association", "Office"), "status.": constants(t, "../association", "Status"),
+		"statuses.":   constants(t, "../association", "Status"),
+		"booking.as.": constants(t, ".", "bookingKind"), "export.": constants(t, "../association/books", "Format"),
+		"assembly.is.":  constants(t, "../association/vote", "Stage"),
+		"grant.":        constants(t, "../identity/people", "GrantKind"),
+		"site.refused.": constants(t, "../web/site", "Code"),
+		"state.":        {string(people.Suspended), string(people.Leaving), string(people.Erased)},
+	} {
+		for _, value := range values {
+			wanted[prefix+value] = true
+		}
+	}
+	for _, r := range people.Recipes {
+		wanted["where."+r.ID] = true
+	}
+	texts := readLanguages(readAssets(), "The Barn").all[0].texts
+	for _, key := range operatorTexts(t, texts) {
+		wanted[key] = true
+	}
+	code := sources(t)
+	for _, m := range regexp.MustCompile(`\bt "([^"]+)"|(?:sentence|say)\("([^"]+)"[,)]`).FindAllStringSubmatch(code, -1) {
+		wanted[m[1]+m[2]] = true
+	}
+	for _, m := range regexp.MustCompile(`\{\{define "([a-z-]+)"\}\}<(?:h1|section)`).FindAllStringSubmatch(code, -1) {
+		wanted[m[1]+".title"] = true
+	}
+	for _, m := range regexp.MustCompile(`\.done\("([^"]+)"`).FindAllStringSubmatch(code, -1) {
+		wanted["done."+m[1]] = true
+	}
+	wanted["language"] = true
+	for _, key := range slices.Sorted(maps.Keys(wanted)) {
+		if _, ok := texts[key]; !ok {
+			t.Errorf("there is no text %q", key)
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(texts)) {
+		if !wanted[key] && !strings.HasPrefix(key, phrase.Prefix) { // those have a test of their own
+			t.Errorf("nothing uses the text %q", key)
+		}
+	}
+}
+
+// sources are the code and the templates of the package.
+func sources(t *testing.T) string {
+	t.Helper()
+	var all strings.Builder
+	for _, pattern := range []string{"*.go", "pages/*.html"} {
+		files, err := filepath.Glob(pattern)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, path := range files {
+			raw, err := os.ReadFile(path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if !strings.HasSuffix(path, "_test.go") {
+				all.Write(raw)
+			}
+		}
+	}
+	return all.String()
+}
+
+func TestBrowsersAreCalledAsPeopleCallThem(t *testing.T) {
+	l := readLanguages(readAssets(), "").find("en")
+	for agent, want := range map[string]string{
+		"Mozilla/5.0 (X11; Linux x86_64; rv:146.0) Gecko/20100101 Firefox/146.0": "Firefox on Linux",
+		"Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/143.0.0.0 Safari/537.36 " +
+			"Edg/143.0.0.0": "Edge on Windows",
+		"Mozilla/5.0 (iPhone; CPU iPhone OS 18_7 like Mac OS X) AppleWebKit/605.1.15 (KHTML, like Gecko) Version/26.0 " +
+			"Mobile/15E148 Safari/604.1": "Safari on iPhone",
+		"curl/8": "unknown on unknown",
+	} {
+		if got := l.device(agent); got != want {
+			t.Errorf("%s: %q, want %q", agent, got, want)
+		}
+	}
+}

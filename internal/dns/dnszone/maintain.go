@@ -1,0 +1,102 @@
+package dnszone
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"grange/internal/cluster/catalog"
+	"grange/internal/lib/format"
+	"grange/internal/store/record"
+)
+
+// writeTimeout bounds a round of background writes, which wait in vain without a majority.
+const writeTimeout = 10 * time.Second
+
+// zoneStatus is what the leader has found out about a zone.
+type zoneStatus struct {
+	// Serial numbers the content whose digest is Digest. That content was computed with Addresses and signed on Day, so
+	// every node can transfer exactly it, whatever it sees of the sites itself.
+	Serial    uint32    `json:"serial"`
+	Digest    string    `json:"digest"`
+	Addresses Addresses `json:"addresses"`
+	Day       time.Time `json:"day"`
+	Delegated bool      `json:"delegated,omitempty"`
+}
+
+// maintain stores this node's profile. The leader also numbers changed zones and removes what is left over.
+func (s *Service) maintain(ctx context.Context) error {
+	v := s.o.Catalog.View()
+	if current, err := v.Format(); err != nil || current < format.Five || s.o.Gateway {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	profile := record.Encode(&s.o.Profile)
+	if stored, _ := v.Setting(profileSetting + s.o.Node); !bytes.Equal(stored.Value, profile) {
+		change := catalog.SettingChange{Name: profileSetting + s.o.Node, Value: profile}
+		if _, err := s.o.Catalog.SetSetting(ctx, change); err != nil {
+			return fmt.Errorf("store the node's names: %w", err)
+		}
+	}
+	if !s.o.Leads() {
+		return nil
+	}
+	p, err := s.refresh()
+	if err != nil {
+		return err
+	}
+	for origin, z := range p.state.zones {
+		if z.status.Digest == p.digests[origin] {
+			continue
+		}
+		err = errors.Join(err, s.updateStatus(ctx, z.Name, func(status *zoneStatus) {
+			// By the clock, so that the number still grows after a restore from a backup.
+			status.Serial = max(status.Serial+1, uint32(s.o.Now().Unix()))
+			status.Digest = p.digests[origin]
+			status.Addresses = p.addresses
+			status.Day = p.day
+		}))
+	}
+	return errors.Join(err, s.removeLeftovers(ctx, v))
+}
+
+// updateStatus stores a changed status. It is catalog.ErrConflict if somebody else changed it meanwhile.
+func (s *Service) updateStatus(ctx context.Context, zone string, change func(*zoneStatus)) error {
+	status, revision, err := loadOptional[zoneStatus](s.o.Catalog.View(), statusSetting+zone)
+	if err != nil {
+		return err
+	}
+	change(status)
+	_, err = s.o.Catalog.SetSetting(ctx, catalog.SettingChange{
+		Name: statusSetting + zone, Value: record.Encode(status), Expected: &revision,
+	})
+	if err != nil {
+		return fmt.Errorf("store the status of the zone %s: %w", zone, err)
+	}
+	return nil
+}
+
+// removeLeftovers removes the challenges of nodes that died during an order, and the status of removed zones.
+func (s *Service) removeLeftovers(ctx context.Context, v catalog.View) error {
+	var leftovers []catalog.SettingChange
+	err := errors.Join(
+		eachRecord(v, challengeSetting, func(name string, c *challenge, revision uint64) {
+			if s.o.Now().After(c.Expires) {
+				leftovers = append(leftovers, catalog.SettingChange{Name: challengeSetting + name, Expected: &revision})
+			}
+		}),
+		eachRecord(v, statusSetting, func(name string, _ *zoneStatus, revision uint64) {
+			if _, err := v.Setting(zoneSetting + name); errors.Is(err, catalog.ErrNotFound) {
+				leftovers = append(leftovers, catalog.SettingChange{Name: statusSetting + name, Expected: &revision})
+			}
+		}),
+	)
+	for _, change := range leftovers {
+		_, failure := s.o.Catalog.SetSetting(ctx, change)
+		err = errors.Join(err, failure)
+	}
+	return err
+}

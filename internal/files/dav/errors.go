@@ -1,0 +1,85 @@
+package dav
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"strconv"
+
+	"grange/internal/identity/people"
+	"grange/internal/lib/admission"
+	"grange/internal/lib/quorum"
+	"grange/internal/store"
+)
+
+// Error is a failure in the form that a client sees.
+type Error struct {
+	Status    int
+	Condition *Element // the precondition that does not hold (RFC 4918 §16); nil: none is named
+	Message   string   // for people
+}
+
+// Error implements error.
+func (e *Error) Error() string { return fmt.Sprintf("dav: %d: %s", e.Status, e.Message) }
+
+// Refuse makes an error that names no precondition.
+func Refuse(status int, message string) *Error { return &Error{Status: status, Message: message} }
+
+// Errors that every handler needs.
+var (
+	ErrNotFound     = Refuse(http.StatusNotFound, "There is nothing at this address.")
+	ErrMethod       = Refuse(http.StatusMethodNotAllowed, "This cannot be done at this address.")
+	ErrPrecondition = Refuse(http.StatusPreconditionFailed, "It is not as the request expects: it may have changed.")
+	ErrTooLarge     = Refuse(http.StatusRequestEntityTooLarge, "The request is too large.")
+	ErrDenied       = &Error{http.StatusForbidden, D("need-privileges"), "You may not do this."}
+	ErrProtected    = &Error{http.StatusForbidden, D("cannot-modify-protected-property"), "This cannot be changed."}
+	ErrFiniteDepth  = &Error{http.StatusForbidden, D("propfind-finite-depth"), "Please ask with Depth 0 or 1."}
+	ErrQuota        = &Error{http.StatusInsufficientStorage, D("quota-not-exceeded"), "There is no room left."}
+)
+
+// ErrorOf is the one place where a failure becomes what the client sees. What it does not know is logged.
+func (q *Request) ErrorOf(ctx context.Context, err error) *Error {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e
+	}
+	h := q.W.Header()
+	switch slow, slowed := errors.AsType[*people.SlowError](err); {
+	case slowed:
+		h.Set("Retry-After", strconv.Itoa(int(slow.Wait.Seconds())+1))
+		return Refuse(http.StatusTooManyRequests, "There were too many wrong passwords. Please wait a little.")
+	case errors.Is(err, people.ErrRefused), errors.Is(err, people.ErrKeyClosed):
+		h.Set("WWW-Authenticate", `Basic realm="Grange", charset="UTF-8"`)
+		return Refuse(http.StatusUnauthorized, "Please give your name, and your password or an app password for files.")
+	case errors.Is(err, quorum.ErrNoMajority):
+		h.Set("Retry-After", "5")
+		return Refuse(http.StatusServiceUnavailable, quorum.Explain(ctx))
+	case q.incoming.Failed:
+		return Refuse(http.StatusBadRequest, "The request broke off.")
+	case errors.Is(err, store.ErrPrecondition):
+		return ErrPrecondition
+	case errors.Is(err, store.ErrTooLarge):
+		return ErrTooLarge
+	case errors.Is(err, store.ErrQuota):
+		return ErrQuota
+	case !errors.Is(err, admission.ErrBusy) && ctx.Err() == nil:
+		q.server.o.Logger.LogAttrs(ctx, slog.LevelWarn, "a dav request failed",
+			slog.String("request_id", q.ID), slog.Any("error", err))
+	}
+	h.Set("Retry-After", "2")
+	return Refuse(http.StatusServiceUnavailable, "This cannot be done right now. Please try again.")
+}
+
+func (e *Error) send(w http.ResponseWriter) {
+	for _, name := range []string{"Content-Length", "Content-Disposition"} {
+		w.Header().Del(name)
+	}
+	if e.Condition == nil {
+		http.Error(w, e.Message, e.Status)
+		return
+	}
+	w.Header().Set("Content-Type", xmlType)
+	w.WriteHeader(e.Status)
+	fmt.Fprintf(w, "%s%s", xmlHeader, D("error", e.Condition, D("responsedescription").WithText(e.Message)).Marshal())
+}

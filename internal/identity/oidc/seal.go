@@ -1,0 +1,120 @@
+package oidc
+
+import (
+	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hkdf"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"grange/internal/cluster/catalog"
+	"grange/internal/store/record"
+)
+
+// sealed is a text that only the nodes of the cluster can make and read: a code, a token, or what a page asks about. It
+// is good for one purpose, and for some time.
+type sealed[T any] struct {
+	Until int64 `json:"u"`
+	What  T     `json:"w"`
+}
+
+// The purposes. A text that was sealed for one is none for another.
+const (
+	forCode    = "code"
+	forAccess  = "access"
+	forRefresh = "refresh"
+	forConsent = "consent"
+	forLogout  = "logout"
+)
+
+// errSealed reports a text that was not sealed here, or has expired.
+var errSealed = errors.New("oidc: the text is not valid any more")
+
+const sealSetting = "secret/oidc/seal"
+
+// sealKey is the secret behind all of them.
+type sealKey struct {
+	Secret []byte `json:"secret"`
+}
+
+// sealSecret gives the secret, and draws it when it is first needed. It never changes, so what this node has of the
+// catalog will do.
+func (s *Server) sealSecret(ctx context.Context) (*sealKey, error) {
+	k, _, err := record.Setting[sealKey](s.o.Catalog.View(), sealSetting)
+	if !errors.Is(err, record.ErrNotFound) {
+		return k, err
+	}
+	k = &sealKey{make([]byte, 32)}
+	_, _ = rand.Read(k.Secret) // never fails
+	_, err = s.o.Catalog.SetSetting(ctx, catalog.SettingChange{
+		Name: sealSetting, Value: record.Encode(k), Expected: new(uint64(0)),
+	})
+	if !errors.Is(err, catalog.ErrConflict) {
+		return k, err
+	}
+	v, err := s.o.Catalog.Read(ctx) // another node was first
+	if err != nil {
+		return nil, err
+	}
+	k, _, err = record.Setting[sealKey](v, sealSetting)
+	return k, err
+}
+
+// aead makes the cipher for a purpose.
+func (s *Server) aead(ctx context.Context, purpose string) (cipher.AEAD, error) {
+	k, err := s.sealSecret(ctx)
+	if err != nil {
+		return nil, err
+	}
+	key, err := hkdf.Key(sha256.New, k.Secret, nil, "grange oidc: "+purpose, 32)
+	if err != nil {
+		return nil, err
+	}
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return nil, err
+	}
+	return cipher.NewGCMWithRandomNonce(block)
+}
+
+func seal[T any](ctx context.Context, s *Server, purpose string, lasts time.Duration, what T) (string, error) {
+	a, err := s.aead(ctx, purpose)
+	if err != nil {
+		return "", err
+	}
+	plain, err := json.Marshal(sealed[T]{s.o.Now().Add(lasts).Unix(), what})
+	if err != nil {
+		return "", fmt.Errorf("oidc: seal a %s: %w", purpose, err)
+	}
+	return base64.RawURLEncoding.EncodeToString(a.Seal(nil, nil, plain, nil)), nil
+}
+
+// open reads what seal made for the same purpose. It is errSealed for anything else.
+func open[T any](ctx context.Context, s *Server, purpose, text string) (what T, err error) {
+	raw, err := base64.RawURLEncoding.Strict().DecodeString(text)
+	if err != nil || text == "" {
+		return what, errSealed
+	}
+	a, err := s.aead(ctx, purpose)
+	if err != nil {
+		return what, err
+	}
+	plain, err := a.Open(nil, nil, raw, nil)
+	if err != nil {
+		return what, errSealed
+	}
+	var m sealed[T]
+	if err := json.Unmarshal(plain, &m); err != nil {
+		return what, fmt.Errorf("oidc: a sealed %s: %w", purpose, err)
+	}
+	if s.o.Now().Unix() >= m.Until {
+		return what, errSealed
+	}
+	return m.What, nil
+}

@@ -1,0 +1,50 @@
+package oidc
+
+import (
+	"context"
+	"errors"
+
+	"grange/internal/identity/people"
+	"grange/internal/store/record"
+)
+
+// tokenGrants lists the OIDC clients that hold tokens of a person, each once.
+func (s *Server) tokenGrants(ctx context.Context, p *people.Person) (all []people.Grant, _ error) {
+	if s.o.Store.RememberedBucket(Bucket) == nil { // the caller has just read the catalog
+		return nil, nil
+	}
+	logins, err := s.logins(ctx, p.ID)
+	if err != nil {
+		return nil, err
+	}
+	byClient := map[string][]*grant{}
+	err = record.Each(ctx, logins, grantPrefix, func(_ string, g *grant) error {
+		if !g.Ended && g.Epoch == p.Epoch && !g.over(s.o.Now()) && (g.offline() || !g.Told) {
+			byClient[g.Client] = append(byClient[g.Client], g)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for clientID, grants := range byClient {
+		client, err := s.o.People.Client(ctx, clientID)
+		if errors.Is(err, people.ErrNotFound) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, people.Grant{
+			Kind: people.GrantLoginToken, ID: clientID, Name: client.Name, Created: grants[0].AuthTime,
+			Lapsed: !client.Admits(p),
+			Revoke: func(ctx context.Context, _ people.Actor) (err error) {
+				for _, g := range grants {
+					err = errors.Join(err, s.end(ctx, p.ID, g.ID))
+				}
+				return err
+			},
+		})
+	}
+	return all, nil
+}

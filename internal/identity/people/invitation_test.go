@@ -1,0 +1,84 @@
+package people_test
+
+import (
+	"testing"
+	"time"
+
+	"grange/internal/identity/people"
+)
+
+func TestInvitationMakesOnePerson(t *testing.T) {
+	w := newWorld(t)
+	choir, err := w.CreateGroup(t.Context(), operator, people.NewGroup{Name: "choir"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, code, err := w.Invite(
+		t.Context(),
+		operator,
+		people.NewInvitation{Groups: []string{choir.ID}, BytesMax: new(int64(1 << 30))},
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	accept := func(code, name string) (*people.Session, error) {
+		one, _, err := w.Accept(t.Context(), code, people.NewPerson{Name: name, Password: "a good password"}, home, "test")
+		return one, err
+	}
+	_, err = accept(code, "ada")
+	w.refused("a name that is taken", err, people.NameTaken)
+	one, err := accept(code, "Bob ")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if bob := one.Person; bob.Name != "bob" || !bob.Belongs(choir.ID) {
+		t.Errorf("bob: %+v", bob)
+	}
+	if a, err := w.parts.Catalog.View().Account(
+		one.Person.Account,
+	); err != nil || a.Name != "bob" ||
+		a.BytesMax != 1<<30 {
+		t.Errorf("account of bob: %+v, %v", a, err)
+	}
+	_, err = accept(code, "carol")
+	w.refused("a used invitation", err, people.InvitationUsed)
+	_, err = accept("AAAAA-BBBBB", "carol")
+	w.refused("a code that is none", err, people.InvitationUnknown)
+	_, code, err = w.Invite(t.Context(), operator, people.NewInvitation{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.pass(15 * 24 * time.Hour)
+	_, err = accept(code, "carol")
+	w.refused("an invitation that ended", err, people.InvitationEnded)
+	w.pass(31 * 24 * time.Hour)
+	if err := w.Tidy(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	_, err = accept(code, "carol")
+	w.refused("an invitation that ended long ago", err, people.InvitationUnknown)
+}
+
+func TestMembersInviteWithinTheRules(t *testing.T) {
+	w := newWorld(t)
+	choir, err := w.CreateGroup(t.Context(), operator, people.NewGroup{Name: "choir"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ada := people.Actor{Person: w.ada.ID, Name: "ada"}
+	_, _, err = w.Invite(t.Context(), ada, people.NewInvitation{Groups: []string{choir.ID}})
+	w.refused("to a group that she does not look after", err, people.InvitationLimit)
+	for range people.DefaultRules.Invitations {
+		if _, _, err := w.Invite(t.Context(), ada, people.NewInvitation{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, _, err = w.Invite(t.Context(), ada, people.NewInvitation{})
+	w.refused("one too many", err, people.InvitationLimit)
+	if err := w.Join(t.Context(), operator, w.ada.ID, choir.ID, true); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := w.Invite(t.Context(), ada, people.NewInvitation{Groups: []string{choir.ID}}); err != nil {
+		t.Errorf("to a group that she looks after: %v", err)
+	}
+}

@@ -1,0 +1,87 @@
+package jmap
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"grange/internal/identity/people"
+	"grange/internal/mail/mailbox"
+)
+
+const (
+	capCore       = "urn:ietf:params:jmap:core"
+	capMail       = "urn:ietf:params:jmap:mail"
+	capSubmission = "urn:ietf:params:jmap:submission"
+	capVacation   = "urn:ietf:params:jmap:vacationresponse"
+
+	collation = "i;unicode-casemap"
+
+	loginsMax  = 1000
+	loginLasts = time.Minute
+)
+
+// signIn finds out who asks (RFC 7617), and which accounts she has.
+func (q *request) signIn(ctx context.Context) (err error) {
+	a := people.Attempt{Client: q.o.Attempt(q.r).Client, Agent: "JMAP"}
+	if a.Name, a.Password, _ = q.r.BasicAuth(); a.Name == "" {
+		return people.ErrRefused
+	}
+	holds := func(login *mailbox.Login) bool { return login.Holds(ctx) == nil }
+	q.login, err = q.logins.LogIn(&a, holds, func() (*mailbox.Login, error) { return q.o.Mailboxes.LogIn(ctx, a) })
+	if err != nil {
+		return err
+	}
+	if q.own, err = q.login.Own(ctx); err != nil {
+		return err
+	}
+	shared, err := q.login.Shared(ctx)
+	q.boxes = map[string]*mailbox.Mailbox{}
+	for _, box := range append(shared, q.own) {
+		q.boxes[accountID(box)] = box
+	}
+	return err
+}
+
+func accountID(box *mailbox.Mailbox) string {
+	if box.Owner.Group != "" {
+		return "G" + box.Owner.Group
+	}
+	return "P" + box.Owner.Person
+}
+
+func (q *request) session(context.Context) error {
+	q.send(http.StatusOK, "application/json", q.describeSession())
+	return nil
+}
+
+// describeSession gives the Session object (RFC 8620, 2).
+func (q *request) describeSession() object {
+	accounts, own := object{}, accountID(q.own)
+	for id, box := range q.boxes {
+		capabilities := object{capCore: object{}, capMail: object{
+			"maxMailboxesPerEmail": nil, "maxMailboxDepth": 32, "maxSizeMailboxName": mailbox.NameMax / 2,
+			"maxSizeAttachmentsPerEmail": q.o.MessageBytes * 7 / 10, "emailQuerySortOptions": emailSorts,
+			"mayCreateTopLevelMailbox": true,
+		}, capSubmission: object{"maxDelayedSend": 0, "submissionExtensions": object{}}, capVacation: object{}}
+		accounts[id] = object{
+			"name": box.Name, "isPersonal": id == own, "isReadOnly": false, "accountCapabilities": capabilities,
+		}
+	}
+	s := object{
+		"capabilities": object{capMail: object{}, capSubmission: object{}, capVacation: object{}, capCore: object{
+			"maxSizeUpload": q.o.MessageBytes, "maxConcurrentUpload": maxConcurrent, "maxSizeRequest": maxRequestBytes,
+			"maxConcurrentRequests": maxConcurrent, "maxCallsInRequest": maxCalls, "maxObjectsInGet": maxGet,
+			"maxObjectsInSet": maxSet, "collationAlgorithms": []string{collation},
+		}},
+		"accounts":        accounts,
+		"primaryAccounts": object{capMail: own, capSubmission: own, capVacation: own},
+		"username":        q.login.Person.Name,
+		"apiUrl":          q.o.URL + "/jmap/api",
+		"uploadUrl":       q.o.URL + "/jmap/upload/{accountId}",
+		"downloadUrl":     q.o.URL + "/jmap/download/{accountId}/{blobId}/{name}?type={type}",
+		"eventSourceUrl":  q.o.URL + "/jmap/events?types={types}&closeafter={closeafter}&ping={ping}",
+	}
+	s["state"] = stateOf(s)
+	return s
+}

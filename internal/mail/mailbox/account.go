@@ -1,0 +1,190 @@
+package mailbox
+
+import (
+	"container/list"
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"weak"
+
+	"golang.org/x/sync/semaphore"
+
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/item"
+	"grange/internal/identity/people"
+	"grange/internal/store"
+	"grange/internal/store/record"
+)
+
+// account is what all on this node share who use one mailbox.
+type account struct {
+	s         *Service
+	sealing   atomic.Pointer[dataKey]
+	resealing atomic.Bool
+	reading   *semaphore.Weighted // one at a time reads what changed
+
+	// The newest index that is known here, as long as the cache or any view keeps it. Service.mu guards both.
+	newest weak.Pointer[index]
+	cached *list.Element
+
+	mu         sync.Mutex
+	queue      []*request
+	committing bool
+}
+
+// handle is a mailbox for the time of one operation.
+type handle struct {
+	*account
+	bucket *catalog.Bucket
+	person *people.Person // whose it is, with a key; nil: a group's
+	// member is the id of who acts in a group's mailbox without looking after the group; "": the ACLs do not count.
+	member string
+	// selected is that of the Mailbox.
+	selected selected
+}
+
+// items is the partition, without the quota: who is over it must still be able to read, sort and delete.
+func (h *handle) items() record.Partition {
+	b := *h.bucket
+	b.Limits, b.AccountBytesMax = catalog.Limits{}, 0
+	return record.Partition{Store: h.s.o.Store, Bucket: &b, Key: partition}
+}
+
+// eachItem visits the items of a span, in their order.
+func (h *handle) eachItem(ctx context.Context, from *store.Store, span item.Span, visit func(*store.Item) error) error {
+	for {
+		page, err := from.Items(ctx, h.bucket, item.Range{Partition: partition, Span: span, Limit: 500}, store.ItemReader{})
+		for i := 0; err == nil && i < len(page.Items); i++ {
+			err = visit(&page.Items[i])
+		}
+		if err != nil || !page.More {
+			return err
+		}
+		span.From = page.Next
+	}
+}
+
+// front is the revisions of the head, and of the item by which a node asks for its turn; 0: there is none.
+func (h *handle) front(ctx context.Context) (head, turn uint64, err error) {
+	a, err := h.s.o.Store.ItemRevisions(ctx, h.bucket, item.Range{
+		Partition: partition, Span: item.WithPrefix(frontPrefix), Limit: 2,
+	})
+	for i := range a.Items {
+		if a.Items[i].Key == headKey {
+			head = a.Items[i].Revision
+		} else {
+			turn = a.Items[i].Revision
+		}
+	}
+	return head, turn, err
+}
+
+// current is the index with all that was acknowledged before the call.
+func (h *handle) current(ctx context.Context) (*index, error) {
+	revision, _, err := h.front(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return h.atLeast(ctx, revision)
+}
+
+// atLeast is the index with a head of that revision, or a later one.
+func (h *handle) atLeast(ctx context.Context, revision uint64) (x *index, err error) {
+	if x = h.known(); x.revision >= revision {
+		return x, nil
+	}
+	if err := h.reading.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	defer h.reading.Release(1)
+	if x = h.known(); x.revision >= revision {
+		return x, nil
+	}
+	d := newDraft(x)
+	if x.revision > 0 {
+		err = h.catchUp(ctx, d)
+	}
+	for again := x.revision == 0; again || errors.Is(err, store.ErrItemsForgotten); again = false {
+		d, err = h.load(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	d.recount()
+	h.publish(d.index)
+	return d.index, nil
+}
+
+// load reads the whole index. The head comes first; what changed while the rest was read is read once more.
+func (h *handle) load(ctx context.Context) (*draft, error) {
+	d := newDraft(new(index))
+	if err := h.eachItem(ctx, h.s.o.Store, item.WithPrefix(indexPrefix), d.apply); err != nil {
+		return nil, err
+	}
+	revision, _, err := h.front(ctx)
+	if err != nil || revision == d.revision {
+		return d, err
+	}
+	return d, h.catchUp(ctx, d)
+}
+
+// catchUp applies what changed since the head that the draft has.
+func (h *handle) catchUp(ctx context.Context, d *draft) error {
+	q := item.Changes{Partition: partition, Span: item.WithPrefix(indexPrefix), Since: d.revision, Limit: 500}
+	for {
+		page, err := h.s.o.Store.ChangedItems(ctx, h.bucket, q, store.ItemReader{})
+		for i := 0; err == nil && i < len(page.Items); i++ {
+			err = d.apply(&page.Items[i])
+		}
+		if err != nil || !page.More {
+			return err
+		}
+		q.Since, q.Began = page.Revision, page.Began
+	}
+}
+
+// cachedIndex keeps an index in memory that nobody may be looking at.
+type cachedIndex struct {
+	of    *account
+	index *index
+	bytes int64
+}
+
+// known is the newest index that is in memory, or an empty one.
+func (a *account) known() *index {
+	a.s.mu.Lock()
+	defer a.s.mu.Unlock()
+	if a.cached != nil {
+		a.s.cache.MoveToFront(a.cached)
+	}
+	if x := a.newest.Value(); x != nil {
+		return x
+	}
+	return new(index)
+}
+
+// publish makes an index known. The cache drops those that were not used for the longest time, but never the last.
+func (a *account) publish(x *index) {
+	const entryBytes, labelBytes = 96, 500
+	stored, _ := x.totals()
+	c := &cachedIndex{a, x, int64(stored*entryBytes + (len(x.folders)+len(x.keywords))*labelBytes)}
+	s := a.s
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if old := a.newest.Value(); old != nil && old.revision >= x.revision {
+		return
+	}
+	drop := func(e *list.Element) {
+		old, _ := s.cache.Remove(e).(*cachedIndex)
+		s.cachedBytes -= old.bytes
+		old.of.cached = nil
+	}
+	if a.cached != nil {
+		drop(a.cached)
+	}
+	a.newest, a.cached = weak.Make(x), s.cache.PushFront(c)
+	for s.cachedBytes += c.bytes; s.cachedBytes > s.o.CacheBytes && s.cache.Len() > 1; {
+		drop(s.cache.Back())
+	}
+}

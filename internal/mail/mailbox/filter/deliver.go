@@ -1,0 +1,140 @@
+package filter
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"grange/internal/mail/mailbox"
+	"grange/internal/mail/message"
+)
+
+// Arrival is a message for one mailbox.
+type Arrival struct {
+	mailbox.NewMessage
+	Owner mailbox.Owner
+	// From and To are those of the envelope; From is empty in a notice.
+	From, To string
+	// Junk is never forwarded or answered.
+	Junk bool
+	// Forward sends the message on. If it fails, the message is kept. issuer is as in a Forward.
+	Forward func(ctx context.Context, to, issuer string) error
+	// Reply sends an answer to From. nil: that address may be forged, and gets none.
+	Reply func(ctx context.Context, answer message.Content) error
+}
+
+// Outcome is what became of a message.
+type Outcome struct {
+	// Rejected says that a script has refused it (RFC 5429), for the Reason. It is in the folder of rejected mail.
+	Rejected bool
+	Reason   string
+	// Trouble is why a script, a forward or an answer failed. The message was kept all the same.
+	Trouble error
+}
+
+// plan is what is to be done.
+type plan struct {
+	Outcome
+	copies   []mailbox.Delivery // without their content
+	forwards []string
+	issuer   string // of the forwards
+	answer   *answer
+}
+
+// Deliver does with a message what the settings of its mailbox say. The errors are those of mailbox.Service.Deliver.
+func (f *Filter) Deliver(ctx context.Context, a *Arrival) (Outcome, error) {
+	items, err := f.mailboxes.Settings(ctx, a.Owner)
+	if err != nil {
+		return Outcome{}, err
+	}
+	s, _, err := readOrZero[Settings](ctx, items, settingsKey)
+	if err != nil {
+		return Outcome{}, err
+	}
+	h, err := message.ReadHeader(a.Content)
+	if err != nil {
+		return Outcome{}, err
+	}
+	p := f.plan(ctx, s, a, h)
+	if err := f.store(ctx, a, p.copies...); err != nil || a.Junk {
+		return p.Outcome, err
+	}
+	for _, to := range p.forwards {
+		if err := a.Forward(ctx, to, p.issuer); err != nil {
+			p.Trouble = err
+		}
+	}
+	if p.Trouble != nil && len(p.copies) == 0 {
+		if err := f.store(ctx, a, mailbox.Delivery{}); err != nil {
+			return p.Outcome, err
+		}
+	}
+	if p.answer == nil && !p.Rejected && len(p.copies)+len(p.forwards) > 0 {
+		p.answer = s.Vacation.answerAt(f.now(), h)
+	}
+	if p.answer != nil && p.answer.isDue(a, h) {
+		if err := f.reply(ctx, items, a, h, p.answer); err != nil {
+			p.Trouble = err
+		}
+	}
+	return p.Outcome, nil
+}
+
+func (f *Filter) store(ctx context.Context, a *Arrival, copies ...mailbox.Delivery) error {
+	for i, d := range copies {
+		d.Content, d.Received, d.Flags, d.Once = a.Content, a.Received, append(d.Flags, a.Flags...), a.Once
+		if a.Once != "" && i > 0 {
+			d.Once = fmt.Sprintf("%s copy %d", a.Once, i)
+		}
+		if err := f.mailboxes.Deliver(ctx, a.Owner, d); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *Filter) plan(ctx context.Context, s *Settings, a *Arrival, h message.Header) (p plan) {
+	texts := make(map[Field]string)
+	n := slices.IndexFunc(s.Rules, func(r Rule) bool {
+		if r.Field == All {
+			return !a.Junk
+		}
+		if _, ok := texts[r.Field]; !ok {
+			texts[r.Field] = strings.ToLower(r.Field.text(a, h))
+		}
+		return strings.Contains(texts[r.Field], strings.ToLower(r.Contains))
+	})
+	var d mailbox.Delivery
+	switch {
+	case n >= 0:
+		r := s.Rules[n]
+		d.FolderID, d.Flags = r.Folder, r.Flags.Names()
+		if r.Forward != "" {
+			p.forwards = []string{r.Forward}
+			p.issuer = s.RuleIssuers[r.Forward]
+		}
+	case a.Junk:
+		d.Role = mailbox.Junk
+	case s.Active != "":
+		scripted, err := f.runScript(ctx, s.Scripts[s.Active], a, h)
+		if err == nil {
+			scripted.issuer = s.ScriptIssuer
+			return scripted
+		}
+		p.Trouble = err // RFC 5228, 2.10.6
+	}
+	p.copies = []mailbox.Delivery{d}
+	return p
+}
+
+func (f Field) text(a *Arrival, h message.Header) string {
+	switch f {
+	case To:
+		return a.To + "\n" + h.Text("To") + "\n" + h.Text("Cc")
+	case List:
+		return h.Text("List-Id")
+	default:
+		return h.Text(string(f))
+	}
+}

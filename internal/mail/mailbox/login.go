@@ -1,0 +1,205 @@
+package mailbox
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+
+	"grange/internal/identity/people"
+	"grange/internal/lib/id"
+)
+
+// Login is a person with her private keys, for as long as what she gave holds. Every operation of a mailbox asks that
+// again, and whether she still belongs to the group.
+type Login struct {
+	// Person is as she was when she logged in.
+	Person *people.Person
+
+	s    *Service
+	now  func(context.Context) (*people.Person, error)
+	keys keyring
+
+	mu    sync.Mutex
+	names map[uint64]string // the labels that were opened, by their hashes, which differ from mailbox to mailbox
+}
+
+// LogIn checks what a mail program gives: a name or an address, and a password or an app password for mail. The errors
+// are those of people.People.LogInProgram, and people.ErrKeyClosed for a password that does not open her key.
+func (s *Service) LogIn(ctx context.Context, a people.Attempt) (*Login, error) {
+	if s.o.NameOf != nil && strings.Contains(a.Name, "@") {
+		name, err := s.o.NameOf(ctx, a.Name)
+		if err != nil {
+			return nil, err
+		}
+		a.Name = cmp.Or(name, a.Name) // an unknown one takes as long, and counts as a try
+	}
+	program, err := s.o.People.LogInProgram(ctx, a, people.ForMail)
+	if err != nil {
+		return nil, err
+	}
+	if program.Private == nil {
+		return nil, people.ErrKeyClosed
+	}
+	return &Login{
+		Person: program.Person, s: s, keys: keyring{private: program.Person.PrivateKeys(program.Private)},
+		now: func(ctx context.Context) (*people.Person, error) { return s.o.People.PersonOf(ctx, program) },
+	}, nil
+}
+
+// ForSession is the login of a browser's session that was just checked. It is people.ErrKeyClosed when the session does
+// not open her key.
+func (s *Service) ForSession(one *people.Session) (*Login, error) {
+	private, err := one.PrivateKeys()
+	if err != nil {
+		return nil, err
+	}
+	return s.sessionLogin(one.Person, private), nil
+}
+
+func (s *Service) sessionLogin(then *people.Person, private [][]byte) *Login {
+	now := func(ctx context.Context) (*people.Person, error) {
+		p, err := s.o.People.Person(ctx, then.ID)
+		if err == nil && (p.Epoch != then.Epoch || p.State != people.Active) {
+			return nil, people.ErrRefused
+		}
+		return p, err
+	}
+	return &Login{Person: then, s: s, keys: keyring{private: private}, now: now}
+}
+
+// Holds is people.ErrRefused when the login has ended.
+func (l *Login) Holds(ctx context.Context) error {
+	_, err := l.now(ctx)
+	return err
+}
+
+// Mailbox is the mail of a person or a group, as one login may use it. It needs no closing.
+type Mailbox struct {
+	Owner Owner
+	// Name is that of the person or the group.
+	Name string
+
+	login    *Login
+	selected selected
+}
+
+// selected is a folder as a mail program knows it: by its name and UIDVALIDITY, and not by its id.
+type selected struct {
+	id       FolderID // 0: none
+	validity uint32
+	inbox    bool
+}
+
+// replacedBy tells that the id stands for another folder now. A renamed inbox leaves its name to a new one, and a
+// restored folder may give its UIDs to other messages.
+func (s selected) replacedBy(f *folder) bool {
+	return f.ID == s.id && (f.UIDValidity != s.validity || s.inbox && f.Role != Inbox)
+}
+
+// Select is the same mailbox for a mail program that has opened a folder. Once that is another folder to the program,
+// it is ErrNoFolder to every change. The step that would change it decides that, so nothing can come in between.
+func (m *Mailbox) Select(f *Folder) *Mailbox {
+	same := *m
+	same.selected = selected{f.ID, f.UIDValidity, f.Role == Inbox}
+	return &same
+}
+
+// Selected is the folder of Select in a view; nil: it is gone, or another one.
+func (m *Mailbox) Selected(v *View) *Folder {
+	if f := v.ByID(m.selected.id); f != nil && !m.selected.replacedBy(f.folder) {
+		return f
+	}
+	return nil
+}
+
+// Own is the person's mailbox.
+func (l *Login) Own(ctx context.Context) (*Mailbox, error) {
+	m := &Mailbox{Owner: Owner{Person: l.Person.ID}, Name: l.Person.Name, login: l}
+	h, err := m.permit(ctx)
+	if err != nil {
+		return nil, err
+	}
+	m.nameRestoredFolders(ctx, h)
+	return m, nil
+}
+
+// Shared are the mailboxes of her groups, by name. A group has one once mail was taken for it.
+func (l *Login) Shared(ctx context.Context) (all []*Mailbox, err error) {
+	p, err := l.now(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, groupID := range p.Groups {
+		g, err := l.s.o.People.Group(ctx, groupID)
+		if errors.Is(err, people.ErrNotFound) {
+			continue // it was deleted meanwhile
+		}
+		if err != nil {
+			return nil, err
+		}
+		if g.Account != (id.Account{}) && l.s.o.Store.HasServiceBucket(bucketName(g.Account)) {
+			all = append(all, &Mailbox{Owner: Owner{Group: g.ID}, Name: g.Name, login: l})
+		}
+	}
+	slices.SortFunc(all, func(a, b *Mailbox) int { return cmp.Compare(a.Name, b.Name) })
+	return all, nil
+}
+
+// permit begins every operation: it finds out whether the login holds, and as whom it acts.
+func (m *Mailbox) permit(ctx context.Context) (*handle, error) {
+	s := m.login.s
+	p, err := m.login.now(ctx)
+	if err != nil {
+		return nil, err
+	}
+	account, owner, member := p.Account, p, ""
+	if m.Owner.Group != "" {
+		g, err := s.o.People.Group(ctx, m.Owner.Group)
+		if err != nil {
+			return nil, orNoMailbox(err)
+		}
+		if !p.Belongs(g.ID) {
+			return nil, ErrNoMailbox
+		}
+		if account, owner = g.Account, nil; !slices.Contains(g.Managers, p.ID) {
+			member = p.ID
+		}
+	}
+	h, err := s.open(ctx, account, owner)
+	if err != nil {
+		return nil, err
+	}
+	h.member, h.selected = member, m.selected
+	return h, nil
+}
+
+// rights are what the caller may do in a folder; with nil, at the top of the mailbox.
+func (h *handle) rights(f *folder) Rights {
+	switch {
+	case h.member == "":
+		return AllRights
+	case f == nil:
+		return MemberRights
+	}
+	for _, who := range []string{h.member, Members} {
+		if r, ok := f.ACL[who]; ok {
+			return r
+		}
+	}
+	return MemberRights
+}
+
+// permitted is a folder of an index, if the caller has the rights in it.
+func (h *handle) permitted(x *index, folderID FolderID, need Rights) (*folder, error) {
+	f := x.folders[folderID]
+	switch {
+	case f == nil || f.Removed != 0 || h.selected.replacedBy(f) || !h.rights(f).Has("l"):
+		return nil, ErrNoFolder
+	case !h.rights(f).Has(need):
+		return nil, ErrDenied
+	}
+	return f, nil
+}

@@ -1,0 +1,141 @@
+package migrate
+
+import (
+	"archive/tar"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net/url"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"grange/internal/mail/imapwire"
+	"grange/internal/mail/mailbox"
+)
+
+// The format is https://cr.yp.to/proto/maildir.html, with the folders of Maildir++ and the keywords of Dovecot.
+
+const (
+	// maildirLetters are in the order of the bits of mailbox.Flags.
+	maildirLetters = "RFTSD"
+	keywordsFile   = "dovecot-keywords"
+)
+
+// escapeName makes the name of a folder a path that leads nowhere else, on any system.
+var escapeName = strings.NewReplacer("%", "%25", ".", "%2E", `\`, "%5C", ":", "%3A").Replace
+
+// folderOf is the name of the folder that a Maildir or an mbox file stands for.
+func folderOf(file string) string {
+	levels := strings.Split(strings.TrimPrefix(path.Clean("/"+file), "/"), "/")
+	last := levels[len(levels)-1]
+	if last == "mbox" { // Apple's NAME.mbox/mbox, or ~/mbox
+		levels = levels[:len(levels)-1]
+	}
+	if i := slices.IndexFunc(levels, func(l string) bool {
+		return slices.Contains([]string{"mail", "maildir", ".maildir"}, strings.ToLower(l))
+	}); i >= 0 {
+		levels = levels[i+1:]
+	}
+	if strings.HasPrefix(last, ".") && len(levels) > 0 {
+		last, _ = imapwire.DecodeUTF7(last[1:])
+		levels = strings.Split(last, ".")
+	}
+	for i, l := range levels {
+		l = strings.TrimSuffix(strings.TrimSuffix(l, ".mbox"), ".sbd")
+		unescaped, _ := url.PathUnescape(l) // else it is not one of ours
+		levels[i] = cmp.Or(unescaped, l)
+	}
+	return strings.Join(levels, mailbox.Separator)
+}
+
+func (in *fileImport) readKeywords(dir string, r io.Reader) error {
+	lines, err := io.ReadAll(io.LimitReader(r, 8<<10))
+	in.keywordsDir, in.keywords = dir, [26]string{}
+	for line := range strings.Lines(string(lines)) {
+		number, name, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if n, err := strconv.Atoi(number); err == nil && n >= 0 && n < len(in.keywords) {
+			in.keywords[n] = name
+		}
+	}
+	return err
+}
+
+// describeMaildirFile reads a name such as "1700000000.M1P2.host:2,RS". Other systems have ";" or "!" for the colon.
+func (in *fileImport) describeMaildirFile(m *mailbox.NewMessage, dir, name string) {
+	first, _, _ := strings.Cut(name, ".")
+	if seconds, err := strconv.ParseUint(first, 10, 32); err == nil && m.Received.IsZero() {
+		m.Received = time.Unix(int64(seconds), 0).UTC()
+	}
+	i := strings.LastIndex(name, "2,")
+	if i < 1 || !strings.Contains(":;!_", name[i-1:i]) {
+		return
+	}
+	m.Flags = flagsByLetters(maildirLetters, name[i:]).Names()
+	for _, c := range name[i:] {
+		if c >= 'a' && c <= 'z' && dir == in.keywordsDir {
+			m.Flags = append(m.Flags, in.keywords[c-'a'])
+		}
+	}
+}
+
+// WriteMaildir writes a tar archive with every message byte for byte. The format has room for 26 keywords in a folder.
+func WriteMaildir(ctx context.Context, m *mailbox.Mailbox, w io.Writer, now time.Time) error {
+	v, err := m.View(ctx)
+	if err != nil {
+		return err
+	}
+	archive := tar.NewWriter(w)
+	add := func(name string, size int64, modified time.Time, content io.Reader) error {
+		err := archive.WriteHeader(&tar.Header{Name: name, Size: size, Mode: 0o600, ModTime: modified})
+		if err == nil {
+			_, err = io.Copy(archive, content)
+		}
+		return err
+	}
+	for _, f := range v.Folders {
+		dir := "Maildir/"
+		if f.Role != mailbox.Inbox {
+			dir += "." + imapwire.EncodeUTF7(strings.ReplaceAll(escapeName(f.Name), mailbox.Separator, ".")) + "/"
+		}
+		for _, sub := range []string{"", "cur/", "new/", "tmp/"} {
+			if err := archive.WriteHeader(&tar.Header{Name: dir + sub, Mode: 0o700, ModTime: now}); err != nil {
+				return err
+			}
+		}
+		keywords, list := keywordsOf(v, f)
+		if err := add(dir+keywordsFile, int64(len(list)), now, strings.NewReader(list)); err != nil {
+			return err
+		}
+		err = eachMessage(ctx, m, f, func(e *mailbox.Entry, content io.Reader) error {
+			letters := lettersOf(maildirLetters, e.Flags)
+			slices.Sort(letters)
+			for i, k := range keywords {
+				if v.HasKeyword(e, k) {
+					letters = append(letters, byte('a'+i))
+				}
+			}
+			name := fmt.Sprintf("%scur/%d.Q%d.grange:2,%s", dir, max(0, e.Received().Unix()), e.UID, letters)
+			return add(name, int64(e.Size), e.Received(), content)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return archive.Close()
+}
+
+// keywordsOf are the first that a folder uses, also as the content of its keywordsFile.
+func keywordsOf(v *mailbox.View, f *mailbox.Folder) (keywords []string, list string) {
+	for _, e := range f.All() {
+		for _, k := range v.FlagsOf(e) {
+			if mailbox.IsKeyword(k) && len(keywords) < 26 && !slices.Contains(keywords, k) {
+				list, keywords = fmt.Sprintf("%s%d %s\n", list, len(keywords), k), append(keywords, k)
+			}
+		}
+	}
+	return keywords, list
+}

@@ -1,0 +1,314 @@
+package mailbox
+
+import (
+	"cmp"
+	"container/list"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"grange/internal/cluster/catalog"
+	"grange/internal/identity/people"
+	"grange/internal/lib/id"
+	"grange/internal/lib/panics"
+	"grange/internal/store"
+	"grange/internal/store/record"
+)
+
+// bucketPrefix and the id of an account are the name of the bucket with its mail.
+const bucketPrefix = store.ServicePrefix + "mail-"
+
+// Options are what the service is made of.
+type Options struct {
+	Store  *store.Store
+	People *people.People
+	// NameOf gives the name of the person who has an address; "": nobody has. nil: people log in by their names only.
+	NameOf func(ctx context.Context, address string) (string, error)
+	// Judged is told of messages that somebody has moved into her junk folder, or out of it. It returns at once.
+	Judged func(m *Mailbox, entries []Entry, junk bool)
+	// CacheBytes is the memory for indexes that nobody is looking at. Default: 16 MiB.
+	CacheBytes int64
+	// Now decides when deleted mail is forgotten. Default: time.Now.
+	Now    func() time.Time
+	Logger *slog.Logger
+}
+
+// Service is all mailboxes.
+type Service struct {
+	o Options
+	// start runs a function that outlives its request, until stop.
+	start   func(func(context.Context))
+	stop    func()
+	running sync.WaitGroup
+
+	mu          sync.Mutex
+	closed      bool
+	accounts    map[id.Bucket]*account
+	cache       list.List // of *cachedIndex, the last used first
+	cachedBytes int64
+}
+
+// New makes the service, which must be closed.
+func New(o Options) *Service {
+	o.CacheBytes, o.Logger = cmp.Or(o.CacheBytes, 16<<20), cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	s := &Service{o: o, stop: stop, accounts: make(map[id.Bucket]*account)}
+	s.start = func(f func(context.Context)) {
+		s.running.Go(func() {
+			defer panics.Recover("mailbox maintenance", nil)
+			f(ctx)
+		})
+	}
+	return s
+}
+
+// Close ends what is under way, and returns when the store is not used any more.
+func (s *Service) Close() {
+	s.mu.Lock()
+	s.closed = true
+	s.mu.Unlock()
+	s.stop()
+	s.running.Wait()
+}
+
+// background starts f, unless the service is closed.
+func (s *Service) background(f func(context.Context)) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.closed {
+		s.start(f)
+	}
+	return !s.closed
+}
+
+func bucketName(a id.Account) string { return bucketPrefix + hex.EncodeToString(a[:16]) }
+
+func (s *Service) handleOf(b *catalog.Bucket) *handle {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a := s.accounts[b.ID]
+	if a == nil {
+		a = &account{s: s, reading: semaphore.NewWeighted(1)}
+		s.accounts[b.ID] = a
+	}
+	return &handle{account: a, bucket: b}
+}
+
+// open finds the mailbox of an account, or makes it. The caller has just read the catalog. owner is nil for a group.
+func (s *Service) open(ctx context.Context, account id.Account, owner *people.Person) (h *handle, err error) {
+	switch {
+	case account == (id.Account{}) || owner != nil && owner.State == people.Erased:
+		return nil, ErrNoMailbox
+	case owner != nil && owner.Key == nil:
+		return nil, ErrNoKey
+	}
+	b, err := s.o.Store.ServiceBucket(ctx, bucketName(account), account)
+	if err != nil {
+		return nil, err
+	}
+	h = s.handleOf(b)
+	h.person = owner
+	return h, h.prepare(ctx)
+}
+
+// prepare gives a new mailbox its folders. One that has come from a backup may have given UIDs since then: its folders
+// get a new UIDVALIDITY (RFC 9051, 2.3.1.1), and its modification sequences leap.
+func (h *handle) prepare(ctx context.Context) error {
+	mark := fmt.Sprintf("%d %s", h.bucket.ID, h.bucket.Config[store.RestoredDocument])
+	if h.known().Bucket == mark {
+		return nil
+	}
+	x, err := h.current(ctx)
+	for ready := err != nil || x.Bucket == mark; !ready && err == nil; {
+		ready, err = change(ctx, h, func(t *tx) (bool, error) {
+			switch t.Bucket {
+			case mark:
+			case "":
+				for _, role := range Roles[:len(Roles)-1] { // that for rejected mail comes with the first such
+					if _, err := t.folderFor(role); err != nil {
+						return false, err
+					}
+				}
+			default:
+				if !t.renewValidity(x.LastValidity) {
+					return false, nil
+				}
+			}
+			t.Bucket = mark
+			return true, nil
+		})
+	}
+	return err
+}
+
+// renewValidity renews some folders whose UIDVALIDITY is not above a number, and tells whether that was all.
+func (t *tx) renewValidity(upTo uint32) bool {
+	for folderID, f := range t.before.folders {
+		if len(t.ownFolders) == stepPages {
+			return false
+		}
+		if f.UIDValidity <= upTo {
+			t.editFolder(folderID).UIDValidity = t.newValidity()
+		}
+	}
+	t.ModSeq += 1 << 32
+	t.LastMessage += 1 << 20
+	t.LastFolder += FoldersMax
+	t.Forgotten = t.ModSeq
+	return true
+}
+
+// forDelivery opens a mailbox that takes mail.
+func (s *Service) forDelivery(ctx context.Context, o Owner) (*handle, error) {
+	if o.Group != "" {
+		g, err := s.o.People.Group(ctx, o.Group)
+		if err != nil {
+			return nil, orNoMailbox(err)
+		}
+		return s.open(ctx, g.Account, nil)
+	}
+	p, err := s.o.People.Person(ctx, o.Person)
+	if err != nil {
+		return nil, orNoMailbox(err)
+	}
+	if p.State == people.Leaving {
+		return nil, ErrNoMailbox
+	}
+	return s.open(ctx, p.Account, p)
+}
+
+func orNoMailbox(err error) error {
+	if errors.Is(err, people.ErrNotFound) {
+		return ErrNoMailbox
+	}
+	return err
+}
+
+// Accepts tells whether a message of a size in bytes would be taken now: it is nil, ErrNoMailbox, ErrNoKey or ErrQuota,
+// unless the store has trouble. Somebody who is suspended gets mail; who is leaving does not.
+func (s *Service) Accepts(ctx context.Context, o Owner, size int64) error {
+	h, err := s.forDelivery(ctx, o)
+	if err != nil {
+		return err
+	}
+	_, err = h.roomFor(ctx, max(1, size))
+	return err
+}
+
+// What the folder of rejected mail holds at most. The oldest go first, and cannot be brought back.
+const (
+	rejectedMax      = 200
+	rejectedBytesMax = 20 << 20
+)
+
+// Deliver stores a message. When it returns nil, the message is durable and everybody sees it. Flags that cannot be are
+// left out. The errors are those of Accepts, and ErrLimit.
+func (s *Service) Deliver(ctx context.Context, o Owner, d Delivery) error {
+	h, err := s.forDelivery(ctx, o)
+	if err != nil {
+		return err
+	}
+	b, one := h.items().Bucket, []NewMessage{d.NewMessage}
+	if !d.DespiteQuota {
+		if b, err = h.roomForMessages(ctx, one); err != nil {
+			return err
+		}
+	}
+	stored, err := h.storeContents(ctx, b, one)
+	if err != nil {
+		return err
+	}
+	return h.do(ctx, func(t *tx) error {
+		f, err := t.destination(&d)
+		if err != nil {
+			return err
+		}
+		if f.Role == Rejected {
+			left := f.Bytes + d.Content.Size()
+			for i, e := range f.All() {
+				if f.Len()-i < rejectedMax && left <= rejectedBytesMax || i == stepPages {
+					break
+				}
+				left -= int64(e.Size)
+				t.expunge(f.ID, e.UID, longAgo)
+			}
+		}
+		var flags flagSet
+		for _, name := range d.Flags[:min(len(d.Flags), EntryKeywordsMax)] {
+			_ = t.addFlag(&flags, name, true) // a faulty rule must not keep mail out
+		}
+		_, err = t.addMessage(f.ID, &stored[0], flags)
+		return err
+	})
+}
+
+func (t *tx) destination(d *Delivery) (*folder, error) {
+	if f := t.folders[d.FolderID]; f != nil && f.Removed == 0 && f.Role != Rejected {
+		return f, nil
+	}
+	if name, err := CleanName(d.Folder); err == nil {
+		f := t.byName(name)
+		if f == nil && d.Create {
+			f, _ = t.createWithParents(name) // with too many folders, the role decides
+		}
+		if f != nil && f.Role != Rejected { // which does not keep what it has
+			return f, nil
+		}
+	}
+	f, err := t.folderFor(cmp.Or(d.Role, Inbox))
+	if errors.Is(err, ErrLimit) {
+		return t.folderFor(Inbox)
+	}
+	return f, err
+}
+
+// HasFolder tells, for rules that run at delivery, whether there is a folder of a name.
+func (s *Service) HasFolder(ctx context.Context, o Owner, name string) (bool, error) {
+	h, err := s.forDelivery(ctx, o)
+	if err != nil {
+		return false, err
+	}
+	x, err := h.current(ctx)
+	if err != nil {
+		return false, err
+	}
+	name, invalid := CleanName(name)
+	return invalid == nil && x.byHash(h.folderHash(name)) != nil, nil
+}
+
+// Settings is a partition beside a mailbox, for what delivery has to read: rules, for example. It goes with the
+// mailbox, and is sealed with the cluster's key only. The caller bounds it.
+func (s *Service) Settings(ctx context.Context, o Owner) (record.Partition, error) {
+	h, err := s.forDelivery(ctx, o)
+	if err != nil {
+		return record.Partition{}, err
+	}
+	return h.settings(), nil
+}
+
+// Settings is Service.Settings for a login. It is ErrDenied unless that may do everything in the mailbox.
+func (m *Mailbox) Settings(ctx context.Context) (record.Partition, error) {
+	h, err := m.permit(ctx)
+	if err != nil {
+		return record.Partition{}, err
+	}
+	if h.rights(nil) != AllRights {
+		return record.Partition{}, ErrDenied
+	}
+	return h.settings(), nil
+}
+
+func (h *handle) settings() record.Partition {
+	p := h.items()
+	p.Key = "settings"
+	return p
+}

@@ -1,0 +1,179 @@
+package mailbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/item"
+	"grange/internal/store"
+	"grange/internal/store/record"
+)
+
+const (
+	// orphanAge is how long content may take to become a message.
+	orphanAge = 24 * time.Hour
+	// forgetPages is how many pages and folders one step of forgetting changes.
+	forgetPages = 32
+)
+
+// condemned is content that no entry names, or ever will. Nothing else is deleted.
+type condemned struct {
+	Blob    blobID    `json:"blob,string"`
+	Message MessageID `json:"message,omitempty"` // 0: it never became one
+}
+
+func (t *tx) condemn(all []condemned) {
+	if len(all) > 0 {
+		key := fmt.Sprintf("%s%016x", condemnedPrefix, uint64(all[0].Blob))
+		t.writes = append(t.writes, record.Put(key, &all, item.Condition{}))
+	}
+}
+
+// Tidy forgets, in all mailboxes, what was deleted more than KeepDeleted ago, and deletes content that never became a
+// message. It needs no private key, and writes nothing where there is nothing to do. Several nodes may do it at once.
+func (s *Service) Tidy(ctx context.Context) error {
+	var errs []error
+	err := s.o.Store.EachServiceBucket(ctx, bucketPrefix, func(b *catalog.Bucket) {
+		h, now := s.handleOf(b), s.o.Now()
+		err := errors.Join(h.condemnOrphans(ctx, blobAt(now.Add(-orphanAge))), h.forget(ctx, now.Add(-KeepDeleted)))
+		if err != nil && len(errs) < 10 {
+			errs = append(errs, fmt.Errorf("bucket %s: %w", b.Name, err))
+		}
+	})
+	return errors.Join(append(errs, err)...)
+}
+
+// ForgetDeleted deletes for good what could still be brought back. In a group's mailbox only those may who look after
+// the group.
+func (m *Mailbox) ForgetDeleted(ctx context.Context) error {
+	h, err := m.permit(ctx)
+	if err != nil {
+		return err
+	}
+	if h.rights(nil) != AllRights {
+		return ErrDenied
+	}
+	return h.forget(ctx, h.s.o.Now())
+}
+
+// forget drops what was deleted up to a time from the index, and deletes all that is condemned.
+func (h *handle) forget(ctx context.Context, upTo time.Time) (err error) {
+	for more := true; more; {
+		more, err = change(ctx, h, func(t *tx) (bool, error) { return t.forgetSome(uint32(max(0, upTo.Unix()))), nil })
+		if err != nil {
+			return err
+		}
+	}
+	items := h.items()
+	return record.Each(ctx, items, condemnedPrefix, func(key string, all *[]condemned) error {
+		for some := range slices.Chunk(*all, 1000) {
+			if err := h.deleteCondemned(ctx, some); err != nil {
+				return err
+			}
+		}
+		return items.Change(ctx, store.ItemWrite{Key: key, Deleted: true})
+	})
+}
+
+// forgetSome tells whether there may be more. Entries are only ever copied from entries, within a change: so a message
+// that has none after this step has none for ever.
+func (t *tx) forgetSome(upTo uint32) (more bool) {
+	dropped := make(map[MessageID]condemned)
+	full := func() bool { return len(t.ownPages)+len(t.ownFolders) >= forgetPages }
+	for id, f := range t.before.folders {
+		due := func(e Entry) bool { return f.wentAt(&e) != 0 && f.wentAt(&e) <= upTo }
+		drop := func(e Entry) bool {
+			if due(e) {
+				dropped[e.Message] = condemned{e.blob, e.Message}
+				t.Forgotten = max(t.Forgotten, e.ModSeq)
+			}
+			return due(e)
+		}
+		removed := f.Removed != 0 && f.Removed <= upTo
+		for _, p := range f.pages {
+			if !full() && (removed && len(p.live) > 0 || slices.ContainsFunc(p.gone, due)) {
+				p = t.editPage(id, p.number)
+				p.live, p.gone = slices.DeleteFunc(p.live, drop), slices.DeleteFunc(p.gone, drop)
+			}
+		}
+		if removed {
+			t.Forgotten = max(t.Forgotten, f.ModSeq)
+		}
+		if removed && len(f.pages) == 0 && !full() {
+			delete(t.folders, t.editFolder(id).ID)
+		}
+	}
+	for _, e := range t.everything {
+		delete(dropped, e.Message)
+	}
+	t.condemn(slices.Collect(maps.Values(dropped)))
+	return len(t.ownFolders) > 0
+}
+
+func (h *handle) deleteCondemned(ctx context.Context, all []condemned) error {
+	var objects []store.DeleteOptions
+	packs := make(map[packNumber][]MessageID)
+	for _, c := range all {
+		objects = append(objects, store.DeleteOptions{Key: c.Blob.key()})
+		if c.Message != 0 {
+			packs[c.Message.pack()] = append(packs[c.Message.pack()], c.Message)
+		}
+	}
+	results, err := h.s.o.Store.DeleteObjects(ctx, h.bucket, objects)
+	for i := 0; err == nil && i < len(results); i++ {
+		err = results[i].Err
+	}
+	for n, ids := range packs {
+		if err == nil {
+			err = h.repack(ctx, n, func(s *sealedSummary) bool { return !slices.Contains(ids, s.message) })
+		}
+	}
+	return err
+}
+
+// condemnOrphans condemns blobs below an id that no entry names. The fence goes up in the same step: a node that was
+// paused between storing one and naming it fails then, and does not acknowledge a message without content.
+func (h *handle) condemnOrphans(ctx context.Context, below blobID) error {
+	x, err := h.current(ctx)
+	if err != nil || x.revision == 0 { // without an index, nothing is known of what is named
+		return err
+	}
+	var named []blobID
+	for _, e := range x.everything {
+		named = append(named, e.blob)
+	}
+	slices.Sort(named)
+	orphans := make(map[blobID]condemned)
+	for q, more := (store.ListOptions{Prefix: blobPrefix, Max: 1000}), true; more && len(orphans) < 5000; {
+		page, err := h.s.o.Store.List(ctx, h.bucket, q)
+		if err != nil {
+			return err
+		}
+		for i := range page.Entries {
+			n, err := strconv.ParseUint(strings.TrimPrefix(page.Entries[i].Key, blobPrefix), 16, 64)
+			if _, found := slices.BinarySearch(named, blobID(n)); err == nil && !found && blobID(n) < below {
+				orphans[blobID(n)] = condemned{Blob: blobID(n)}
+			}
+		}
+		q.After, more = page.Next, page.Truncated
+	}
+	if len(orphans) == 0 {
+		return nil
+	}
+	return h.do(ctx, func(t *tx) error {
+		still := maps.Clone(orphans)
+		for _, e := range t.everything {
+			delete(still, e.blob)
+		}
+		t.Fence = max(t.Fence, below)
+		t.condemn(slices.Collect(maps.Values(still)))
+		return nil
+	})
+}

@@ -1,0 +1,292 @@
+package mta
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"grange/internal/cluster/catalog"
+	"grange/internal/identity/people"
+	"grange/internal/store/record"
+)
+
+// Address is one at a domain of ours. An owner may have many: the oldest is the main one, the others are aliases.
+type Address struct {
+	Address string `json:"address"`
+	// Owner gets the mail, and may write from the address. An address of the association only forwards.
+	Owner Owner `json:"owner,omitzero"`
+	AddressSettings
+	// ForwardedBy is the id of the person who set Forward; "": an operator, or unknown. It needs format 5.
+	ForwardedBy string    `json:"forwarded_by,omitempty"`
+	Throwaway   bool      `json:"throwaway,omitempty"`
+	Created     time.Time `json:"created"`
+	// Removed addresses take no mail. They stay, so that nobody else ever gets what is meant for their owners.
+	Removed bool `json:"removed,omitempty"`
+}
+
+// AddressSettings are what can be changed about an address.
+type AddressSettings struct {
+	// Forward are other addresses that get a copy.
+	Forward []string `json:"forward,omitempty"`
+	// MembersOnly: only the members of the group may write to it, after logging in.
+	MembersOnly bool `json:"members_only,omitempty"`
+	// Note reminds the owner what it is for.
+	Note string `json:"note,omitempty"`
+}
+
+const (
+	forwardsMax = 10
+	// addressesPerOwner bounds what members add by themselves. Removed addresses count: they stay in the catalog.
+	addressesPerOwner = 500
+	// tlsReports is the local part at which we read the TLS reports of others.
+	tlsReports = "tls-reports"
+)
+
+// isRole tells whether each domain has this local part (RFC 2142). It belongs to a task, so it can change hands.
+func isRole(user string) bool { return user == "postmaster" || user == "abuse" }
+
+var localPart = regexp.MustCompile(`^[a-z0-9_'-]+(\.[a-z0-9_'-]+)*$`)
+
+// addressKey ends the names of the settings about an address, which may be longer than such a name.
+func addressKey(address string) string { return secret(nil).hash(address) }
+
+// loadAddress is nil for one that takes no mail.
+func loadAddress(v catalog.View, p path) (*Address, uint64, error) {
+	a, revision, err := load[Address](v, addressSetting+addressKey(p.base()))
+	if a != nil && a.Removed {
+		a = nil
+	}
+	return a, revision, err
+}
+
+// addressesIn lists those of a domain, or of all.
+func addressesIn(v catalog.View, domain string) ([]*Address, error) {
+	all, err := loadAll[Address](v, addressSetting)
+	if err != nil {
+		return nil, err
+	}
+	all = slices.DeleteFunc(all, func(a *Address) bool {
+		return a.Removed || domain != "" && !strings.HasSuffix(a.Address, "@"+domain)
+	})
+	slices.SortFunc(all, func(a, b *Address) int { return strings.Compare(a.Address, b.Address) })
+	return all, nil
+}
+
+// addressesOf lists those of an owner, the oldest first, and counts all that it ever had.
+func addressesOf(v catalog.View, o Owner) (all []*Address, ever int, err error) {
+	prefix := ownedSetting + o.id() + "/"
+	err = v.EachSetting(prefix, func(s catalog.Setting) error {
+		a, _, err := load[Address](v, addressSetting+strings.TrimPrefix(s.Name, prefix))
+		if ever++; a != nil && !a.Removed && a.Owner == o {
+			all = append(all, a)
+		}
+		return err
+	})
+	slices.SortFunc(all, func(a, b *Address) int { return a.Created.Compare(b.Created) })
+	return all, ever, err
+}
+
+// AllAddresses lists those of a domain, or of all if it is empty, in alphabetical order.
+func (m *MTA) AllAddresses(ctx context.Context, domain string) ([]*Address, error) {
+	v, err := m.o.Catalog.Read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	domain, _ = parseDomain(domain)
+	return addressesIn(v, domain)
+}
+
+// Addresses lists those of a person, the main one first, and then those of her groups.
+func (m *MTA) Addresses(ctx context.Context, p *people.Person) ([]*Address, error) {
+	v, err := m.o.Catalog.Read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if p, err = (people.Snapshot{View: v}).Person(p.ID); err != nil {
+		return nil, err
+	}
+	all, _, err := addressesOf(v, Owner{Person: p.ID})
+	for _, group := range p.Groups {
+		more, _, failure := addressesOf(v, Owner{Group: group})
+		all, err = append(all, more...), cmp.Or(err, failure)
+	}
+	return all, err
+}
+
+// Senders are the addresses that a person may write from, in the same order. She may add a plus and any word to each.
+func (m *MTA) Senders(ctx context.Context, p *people.Person) (senders []string, err error) {
+	all, err := m.Addresses(ctx, p)
+	for _, a := range all {
+		senders = append(senders, a.Address)
+	}
+	return senders, err
+}
+
+// NameOf gives the login name of the person who has an address; empty: nobody has.
+func (m *MTA) NameOf(ctx context.Context, address string) (string, error) {
+	v, err := m.o.Catalog.Read(ctx)
+	if err != nil {
+		return "", err
+	}
+	personID, err := PersonAt(v, address)
+	if personID == "" {
+		return "", err
+	}
+	return Owner{Person: personID}.name(v)
+}
+
+// PersonAt gives the id of the person who has an address; empty: nobody has.
+func PersonAt(v catalog.View, address string) (string, error) {
+	p, _ := parsePath(address)
+	a, _, err := loadAddress(v, p)
+	if a == nil || a.Throwaway { // those are given to people whom she does not trust
+		return "", err
+	}
+	return a.Owner.Person, nil
+}
+
+// OwnAddresses are those at which PersonAt finds a person, the main one first.
+func OwnAddresses(v catalog.View, personID string) (own []string, err error) {
+	all, _, err := addressesOf(v, Owner{Person: personID})
+	for _, a := range all {
+		if !a.Throwaway {
+			own = append(own, a.Address)
+		}
+	}
+	return own, err
+}
+
+func (a *Address) check() error {
+	switch {
+	case len(a.Forward) > forwardsMax:
+		return refuse(people.TooMany, "an address forwards to at most %d others: make a group", forwardsMax)
+	case !printable(a.Note):
+		return refuse(people.TextInvalid, "a note is one short line")
+	case a.MembersOnly && a.Owner.Group == "":
+		return refuse(people.TextInvalid, "only the address of a group can be for members only")
+	case a.Owner == Owner{} && len(a.Forward) == 0:
+		return refuse(people.TextInvalid, "say who gets the mail: a person, a group, or an address to forward to")
+	}
+	for _, to := range a.Forward {
+		if p, ok := parsePath(to); !ok || p.base() == a.Address {
+			return refuse(people.EmailInvalid, "mail cannot be forwarded to %q", to)
+		}
+	}
+	return nil
+}
+
+// AddAddress gives an owner an address. Who does that acts both for the owner and for the owner of the domain.
+func (m *MTA) AddAddress(
+	ctx context.Context, by people.Actor, address string, o Owner, s AddressSettings,
+) (*Address, error) {
+	return m.addAddress(ctx, by, &Address{Address: address, Owner: o, AddressSettings: s})
+}
+
+// AddThrowaway draws an address for the person who asks. It does not tell her name, and is at the domain of her main
+// address.
+func (m *MTA) AddThrowaway(ctx context.Context, by people.Actor, note string) (*Address, error) {
+	v, err := m.o.Catalog.Read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	a := &Address{Owner: Owner{Person: by.Person}, Throwaway: true, AddressSettings: AddressSettings{Note: note}}
+	own, _, err := addressesOf(v, a.Owner)
+	if len(own) == 0 {
+		return nil, cmp.Or(err, errNotAllowed)
+	}
+	a.Address = rand.Text()[:10] + "@" + domainOf(own[0].Address)
+	return m.addAddress(ctx, by, a)
+}
+
+func (m *MTA) addAddress(ctx context.Context, by people.Actor, a *Address) (*Address, error) {
+	p, _ := parsePath(a.Address)
+	if !localPart.MatchString(strings.ToLower(p.local)) || len(p.local) > 64 {
+		return nil, refuse(people.EmailInvalid,
+			"%q is no address that can be given: write it as ada@example.org, with letters, digits, dots and hyphens", a.Address)
+	}
+	a.Address, a.Created = p.base(), m.o.Now().UTC()
+	m.noteForwarder(a, by)
+	key := addressKey(a.Address)
+	err := m.o.People.Amend(ctx, by, func(e *people.Amendment) error {
+		d, domainRevision, errDomain := load[Domain](e.View, domainSetting+p.domain)
+		before, revision, errAddress := load[Address](e.View, addressSetting+key)
+		_, ever, errOwned := addressesOf(e.View, a.Owner)
+		owner, errOwner := a.Owner.name(e.View)
+		switch err := cmp.Or(errDomain, errAddress, errOwned, errOwner, a.check()); {
+		case err != nil:
+			return err
+		case d == nil:
+			return refuse(people.MailDomainInvalid, "%s is none of our mail domains: add it first", p.domain)
+		case !actsFor(e.View, by, a.Owner) || !a.Throwaway && !actsFor(e.View, by, d.Owner):
+			return errNotAllowed
+		case ever >= addressesPerOwner && !actsFor(e.View, by, Owner{}):
+			return refuse(people.TooMany, "an administrator has to add more than %d addresses", addressesPerOwner)
+		case before != nil && !before.Removed:
+			return refuse(people.MailAddressTaken, "the address %s is taken", a.Address)
+		case before != nil && before.Owner != a.Owner && before.Owner != Owner{} && !isRole(p.user()):
+			return refuse(people.MailAddressTaken, "the address %s was somebody's, and is given to nobody else", a.Address)
+		}
+		e.Set(domainSetting+d.Name, record.Encode(d), domainRevision) // so that it is not removed meanwhile
+		e.Set(addressSetting+key, record.Encode(a), revision)
+		owned := ownedSetting + a.Owner.id() + "/" + key
+		if _, err := e.Setting(owned); a.Owner != (Owner{}) && errors.Is(err, catalog.ErrNotFound) {
+			e.Set(owned, []byte("1"), 0)
+		}
+		e.Note(a.Owner.entry(people.MailAddressAdded, a.Address, a.recipients(owner)))
+		return nil
+	})
+	return a, err
+}
+
+// recipients says in the journal who gets the mail: nobody can have it forwarded unseen.
+func (a *Address) recipients(owner string) string {
+	return strings.TrimPrefix(strings.Join(append([]string{owner}, a.Forward...), ", "), ", ")
+}
+
+func (m *MTA) editAddress(
+	ctx context.Context, by people.Actor, address string, action people.Action, edit func(catalog.View, *Address) error,
+) error {
+	p, _ := parsePath(address)
+	return m.o.People.Amend(ctx, by, func(e *people.Amendment) error {
+		a, revision, err := loadAddress(e.View, p)
+		if a == nil || !strings.EqualFold(p.local, p.user()) || !actsFor(e.View, by, a.Owner) {
+			return cmp.Or(err, ErrNotFound)
+		}
+		if err := edit(e.View, a); err != nil {
+			return err
+		}
+		owner, _ := a.Owner.name(e.View) // a group may be gone
+		e.Set(addressSetting+addressKey(a.Address), record.Encode(a), revision)
+		e.Note(a.Owner.entry(action, a.Address, a.recipients(owner)))
+		return nil
+	})
+}
+
+// ChangeAddress changes the settings of an address, for whoever acts for its owner. change may be called again.
+func (m *MTA) ChangeAddress(ctx context.Context, by people.Actor, address string, change func(*AddressSettings)) error {
+	return m.editAddress(ctx, by, address, people.MailAddressChanged, func(_ catalog.View, a *Address) error {
+		before := slices.Clone(a.Forward)
+		change(&a.AddressSettings)
+		if !slices.Equal(before, a.Forward) {
+			m.noteForwarder(a, by)
+		}
+		return a.check()
+	})
+}
+
+// RemoveAddress ends an address. Members remove only what they could have added.
+func (m *MTA) RemoveAddress(ctx context.Context, by people.Actor, address string) error {
+	return m.editAddress(ctx, by, address, people.MailAddressRemoved, func(v catalog.View, a *Address) error {
+		if d, err := loadDomain(v, domainOf(a.Address)); d == nil || !a.Throwaway && !actsFor(v, by, d.Owner) {
+			return cmp.Or(err, errNotAllowed)
+		}
+		a.Removed, a.AddressSettings = true, AddressSettings{}
+		a.ForwardedBy = ""
+		return nil
+	})
+}

@@ -1,0 +1,301 @@
+package mta
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"grange/internal/cluster/catalog"
+	"grange/internal/identity/people"
+	"grange/internal/lib/panics"
+	"grange/internal/lib/phrase"
+	"grange/internal/lib/spool"
+	"grange/internal/mail/mailbox"
+	"grange/internal/mail/message"
+	"grange/internal/mail/mta/dsn"
+	"grange/internal/mail/mta/outbound"
+	"grange/internal/mail/mta/queue"
+)
+
+const (
+	// warnAfter is when the sender hears that a message is late, giveUpAfter that it has failed (RFC 5321, 4.5.4.1).
+	warnAfter   = 4 * time.Hour
+	giveUpAfter = 5 * day
+	// The pause between attempts doubles from the first to the longest.
+	firstPause   = time.Minute
+	longestPause = 2 * time.Hour
+	// attemptTimeout keeps a slow server from holding a worker for ever.
+	attemptTimeout = time.Hour
+	// fenceHold is how long a node has to tell how its final dot was answered. Then the message is sent again.
+	fenceHold = outbound.FinalTimeout + 20*time.Minute
+)
+
+// job is an entry of the queue: for mailboxes, or for one other domain.
+type job struct {
+	origin
+	// MailFrom is the sender that the other server is told: From, rewritten if the message is forwarded.
+	MailFrom   string      `json:"mail_from"`
+	Recipients []recipient `json:"recipients"`       // who still waits
+	Failed     []recipient `json:"failed,omitempty"` // of whom the sender is yet to be told
+	Attempts   int         `json:"attempts,omitempty"`
+	Warned     bool        `json:"warned,omitempty"`
+}
+
+type claim = queue.Claim[job]
+
+var (
+	errHeld   = dsn.New(451, "4.7.1 the sender is stopped until an administrator has looked")
+	errPanic  = dsn.New(451, "4.3.0 set aside after an internal error; see the log, then run \"grange mail retry\"")
+	errNoExit = dsn.New(451, "4.3.2 no node by which this mail may leave is sending")
+)
+
+// attempt tries an entry once. It writes the outcome before it tells the sender, since a notice can be repeated safely
+// and the message cannot.
+func (m *MTA) attempt(ctx context.Context, c *claim) error {
+	v, err := m.o.Catalog.Read(ctx)
+	if err != nil {
+		return err
+	}
+	j, age := &c.Job, m.o.Now().Sub(c.Created)
+	refused, poison := 0, false
+	if len(j.Failed) == 0 { // else a notice is left over from the last attempt
+		try := m.tryServers
+		if c.Destination == "" {
+			try = m.tryMailboxes
+		}
+		statuses, err := try(ctx, v, c)
+		if err != nil {
+			if _, told := errors.AsType[*dsn.Status](err); !told {
+				m.warn(ctx, "queue", err)
+			}
+			statuses = slices.Repeat([]*dsn.Status{StatusOf(err)}, len(j.Recipients))
+		}
+		poison = slices.Contains(statuses, errPanic)
+		refused = m.sort(c, statuses, age > giveUpAfter && ctx.Err() == nil && !poison)
+	}
+	if late := len(j.Recipients) > 0 && age > warnAfter && !j.Warned && j.Person != ""; late || len(j.Failed) > 0 {
+		if err := c.Save(ctx); err != nil {
+			return err
+		}
+		if refused > 0 && j.Person != "" {
+			m.warn(ctx, "bounces", m.countFailures(ctx, j.Person, func(*usage) int { return refused }))
+		}
+		if err := m.giveBack(ctx, v, c); err != nil {
+			return errors.Join(err, c.Release(ctx, min(max(age, firstPause), longestPause)))
+		}
+		j.Failed = nil
+		j.Warned = j.Warned || late && m.notify(ctx, v, c, j.Recipients, c.Created.Add(giveUpAfter)) == nil
+	}
+	switch {
+	case len(j.Recipients) == 0:
+		return c.Done(ctx)
+	case poison:
+		return c.SetAside(ctx)
+	case ctx.Err() != nil: // this node stops: another goes on
+		return c.Release(ctx, 0)
+	}
+	return c.Release(ctx, min(firstPause<<min(j.Attempts-1, 10), longestPause))
+}
+
+// sort keeps in a job the recipients who wait or have failed. It counts those of the sender's own choice whom other
+// servers have refused.
+func (m *MTA) sort(c *claim, statuses []*dsn.Status, giveUp bool) (refused int) {
+	j := &c.Job
+	tried, told := j.Recipients, map[string]bool{}
+	j.Recipients, j.Attempts = nil, j.Attempts+1
+	for i, to := range tried {
+		step := Sent
+		switch to.Last = statuses[i]; {
+		case to.Last.OK() && to.local():
+			continue // it was traced where it went
+		case to.Last.OK():
+		case to.Last.Permanent() || giveUp:
+			step, j.Failed = Failed, append(j.Failed, to)
+			if to.Last.Permanent() && leaves(to) && to.Via == "" {
+				refused++
+			}
+		default:
+			step, j.Recipients = Deferred, append(j.Recipients, to)
+		}
+		if same := to.shown() + redact(to.Last).Error(); !told[same] {
+			told[same] = true
+			m.trace(Event{ID: c.Message, Step: step, To: to.shown(), Status: to.Last})
+		}
+	}
+	return refused
+}
+
+// fetch reads the message of an entry into the spool.
+func (m *MTA) fetch(ctx context.Context, c *claim) (*spool.File, error) {
+	r, err := m.queue.Open(ctx, &c.Entry)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = r.Close() }() // it is only read
+	return m.o.Spool.Take(r)
+}
+
+// giveBack deals with the recipients who have failed. What a rule has redirected may be the only copy: it goes into the
+// inbox after all, past the rules. Otherwise the sender is told.
+func (m *MTA) giveBack(ctx context.Context, v catalog.View, c *claim) error {
+	j := &c.Job
+	if err := m.tellMissed(ctx, v, j.Failed, c.Created); err != nil {
+		return err
+	}
+	if j.Keeper != (Owner{}) && m.o.Now().Sub(c.Created) < 2*giveUpAfter {
+		content, err := m.fetch(ctx, c)
+		if err != nil {
+			return err
+		}
+		defer content.Close()
+		d := mailbox.Delivery{NewMessage: mailbox.NewMessage{Content: content, Once: j.KeeperOnce}}
+		if err = m.o.Mailboxes.Deliver(ctx, j.Keeper.mailbox(), d); err == nil {
+			m.trace(Event{ID: c.Message, Step: Delivered, To: j.Marked})
+		}
+		if !errors.Is(err, mailbox.ErrNoMailbox) {
+			return err
+		}
+	}
+	return m.notify(ctx, v, c, j.Failed, time.Time{})
+}
+
+// tryMailboxes needs no fence: the idempotency key keeps a mailbox from getting a second copy.
+func (m *MTA) tryMailboxes(ctx context.Context, _ catalog.View, c *claim) (statuses []*dsn.Status, err error) {
+	content, err := m.fetch(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	defer content.Close()
+	t := &transit{origin: c.Job.origin, id: c.Message, content: content}
+	if t.header, err = message.ReadHeader(content); err != nil {
+		return nil, err
+	}
+	for i, err := range m.deliverAll(ctx, t, c.Job.Recipients) {
+		switch to := c.Job.Recipients[i]; {
+		case err == nil || to.skips(err):
+			statuses = append(statuses, dsn.New(250, "2.0.0 delivered"))
+		case panics.Is(err):
+			statuses = append(statuses, errPanic)
+		case to.OneOfMany && errors.Is(err, errFull) && c.Share != mailboxShare(to.Mailbox):
+			statuses = append(statuses, m.waitApart(ctx, c, t, to))
+		default:
+			statuses = append(statuses, StatusOf(err))
+		}
+	}
+	return statuses, nil
+}
+
+// mayLeave holds back what a person has queued who was stopped or suspended since.
+func mayLeave(v catalog.View, personID string) error {
+	if personID == "" {
+		return nil
+	}
+	p, err := people.Snapshot{View: v}.Person(personID)
+	if err != nil {
+		return err
+	}
+	l, err := limitsOf(v, personID)
+	if l.Stopped || p.State == people.Suspended {
+		return errHeld
+	}
+	return err
+}
+
+func (m *MTA) tryServers(ctx context.Context, v catalog.View, c *claim) ([]*dsn.Status, error) {
+	j := &c.Job
+	exit, err := exitOf(v, c.Exit)
+	if err = cmp.Or(err, mayLeave(v, j.Person)); err != nil {
+		return nil, err
+	}
+	if !exit.allows(m.o.Node) {
+		return nil, errNoExit
+	}
+	if c.Fenced {
+		m.trace(Event{ID: c.Message, Step: Repeated, To: c.Destination})
+	}
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	mark := ""
+	if via := j.Recipients[0].Via; via != j.Marked {
+		mark = deliveredTo(via)
+	}
+	a := &outbound.Attempt{
+		Hello: cmp.Or(exit.Host, m.o.Host), Relay: exit.Relay, Domain: c.Destination, DespiteTLS: j.TLSReport,
+		From: j.MailFrom, Size: c.Size + int64(len(mark)), Report: m.countSession,
+		Fence: func() error { return c.Fence(ctx, fenceHold) },
+		Open: func() (io.ReadCloser, error) {
+			r, err := m.queue.Open(ctx, &c.Entry)
+			m.warn(ctx, "queue", err)
+			return struct {
+				io.Reader
+				io.Closer
+			}{io.MultiReader(strings.NewReader(mark), r), r}, err
+		},
+	}
+	a.Source, _ = netip.ParseAddr(exit.Source) // zero without one
+	for _, to := range j.Recipients {
+		a.To = append(a.To, to.Address)
+	}
+	if exit.Relay == nil && !j.TLSReport {
+		if a.STS, err = m.policyOf(ctx, c.Destination); err != nil {
+			return nil, err
+		}
+	}
+	return m.o.Network.Send(ctx, a), nil
+}
+
+// notify tells the sender about recipients, once. No notice goes to a sender who may be forged (backscatter), nor about
+// a notice.
+func (m *MTA) notify(ctx context.Context, v catalog.View, c *claim, about []recipient, retryUntil time.Time) error {
+	j := &c.Job
+	n := dsn.Notice{To: j.From, Host: m.o.Host, ID: c.Message, Arrived: c.Created, RetryUntil: retryUntil}
+	for _, to := range about {
+		switch {
+		case to.OneOfMany:
+		case to.Via != "": // where an address forwards to is not the sender's business
+			n.Recipients = append(n.Recipients, dsn.Recipient{Address: to.Via, Status: redact(to.Last)})
+		default:
+			n.Recipients = append(n.Recipients, dsn.Recipient{Address: to.Address, Status: to.Last})
+		}
+	}
+	if len(n.Recipients) == 0 || j.From == "" || !j.Verdict.Answerable {
+		return nil
+	}
+	n.From = "postmaster@" + cmp.Or(c.Exit, domainOf(about[0].Address))
+	if r, err := m.queue.Open(ctx, &c.Entry); err == nil { // a notice without the header is better than none
+		beginning, _ := io.ReadAll(io.LimitReader(r, 32<<10))
+		_ = r.Close()
+		h, _ := message.ReadHeader(bytes.NewReader(beginning))
+		n.Header, n.Subject = h, h.Text("Subject")
+	}
+	author, _ := people.Snapshot{View: v}.Person(j.Person) // nil for a stranger
+	once := c.Key + " is late"
+	if retryUntil.IsZero() {
+		once = fmt.Sprint(c.Key, " failed at attempt ", j.Attempts)
+	}
+	text := bytes.NewReader(n.Message(m.languageOf(author)))
+	err := m.generate(ctx, []string{j.From}, text, once, func(t *transit, r *router) {
+		r.member, t.urgent = author, true // she may have written as a group that hears only its members
+	})
+	if err != nil && StatusOf(err).Permanent() {
+		return nil // the sender's address is gone
+	}
+	return err
+}
+
+// languageOf is that in which a person is told things. For nil it is English.
+func (m *MTA) languageOf(p *people.Person) phrase.Language {
+	if p != nil && m.o.Language != nil {
+		if hers, ok := m.o.Language(p.Language); ok {
+			return hers
+		}
+	}
+	return phrase.English()
+}

@@ -1,0 +1,95 @@
+package dsn
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/rand"
+	"fmt"
+	"mime"
+	"strings"
+	"time"
+
+	"grange/internal/lib/phrase"
+)
+
+// Reason says what a status means, to somebody who knows nothing of mail servers.
+func (s *Status) Reason() phrase.Phrase {
+	switch _, detail, _ := strings.Cut(s.Enhanced, "."); {
+	case detail == "1.1" || detail == "1.3" || detail == "1.6" || detail == "2.1":
+		return phrase.New("dsn.no-address")
+	case detail == "1.2" || detail == "1.10":
+		return phrase.New("dsn.no-domain")
+	case detail == "2.2":
+		return phrase.New("dsn.full")
+	case detail == "2.3" || detail == "3.4":
+		return phrase.New("dsn.too-large")
+	case detail == "4.6":
+		return phrase.New("dsn.loop")
+	case strings.HasPrefix(detail, "4."):
+		return phrase.New("dsn.unreachable")
+	case detail == "7.5" && s.Host == "":
+		return phrase.New("dsn.insecure")
+	case s.Host == "":
+		return phrase.New("dsn.here")
+	case strings.HasPrefix(detail, "7.") && s.Permanent():
+		return phrase.New("dsn.distrusted")
+	}
+	return phrase.New("dsn.refused")
+}
+
+// Recipient is somebody who has not got a message.
+type Recipient struct {
+	Address string
+	Status  *Status
+}
+
+// Notice tells a sender that a message is late, or has failed.
+type Notice struct {
+	From, To   string
+	Host       string // that reports
+	ID         string // of the message, for its trace
+	Arrived    time.Time
+	Recipients []Recipient
+	// RetryUntil is when we give up; zero: we have.
+	RetryUntil time.Time
+	// Subject and Header are those of the message. Its body is never sent back: that would carry spam.
+	Subject string
+	Header  []byte
+}
+
+// Message is the notice as a mail, still without Date and Message-ID.
+func (n *Notice) Message(l phrase.Language) []byte {
+	say := func(p phrase.Phrase) string { return l.SentenceOr(&p, phrase.Sentence(p.String())) }
+	about := fmt.Sprintf("%.60s", cmp.Or(strings.Join(strings.Fields(n.Subject), " "), "..."))
+	action, subject, opening := "failed", phrase.New("dsn.failed-subject", about), phrase.New("dsn.failed", n.Arrived)
+	if !n.RetryUntil.IsZero() {
+		action, subject = "delayed", phrase.New("dsn.delayed-subject", about)
+		opening = phrase.New("dsn.delayed", n.Arrived, n.RetryUntil)
+	}
+	var words, fields []byte
+	for _, r := range n.Recipients {
+		words = fmt.Appendf(words, "%s\n    %s\n    (%s)\n\n", r.Address, say(r.Status.Reason()),
+			strings.TrimSpace(r.Status.Host+" "+r.Status.Error()))
+		fields = fmt.Appendf(fields, "\nFinal-Recipient: rfc822; %s\nAction: %s\nStatus: %s\n", r.Address, action,
+			r.Status.Enhanced)
+		if r.Status.Host != "" {
+			fields = fmt.Appendf(fields, "Remote-MTA: dns; %s\nDiagnostic-Code: smtp; %s\n", r.Status.Host, r.Status)
+		}
+	}
+	var b bytes.Buffer
+	boundary := rand.Text()
+	part := func(kind string) {
+		fmt.Fprintf(&b, "\n--%s\nContent-Type: %s\nContent-Transfer-Encoding: 8bit\n\n", boundary, kind)
+	}
+	fmt.Fprintf(&b, "From: <%s>\nTo: <%s>\nSubject: %s\nAuto-Submitted: auto-replied\nMIME-Version: 1.0\n", n.From, n.To,
+		mime.BEncoding.Encode("utf-8", strings.TrimSuffix(say(subject), ".")))
+	fmt.Fprintf(&b, "Content-Type: multipart/report; report-type=delivery-status;\n boundary=%s\n", boundary)
+	part("text/plain; charset=utf-8")
+	fmt.Fprintf(&b, "%s\n\n%s%s\n", say(opening), words, say(phrase.New("dsn.help", n.ID)))
+	part("message/delivery-status")
+	fmt.Fprintf(&b, "Reporting-MTA: dns; %s\nArrival-Date: %s\n%s", n.Host, n.Arrived.Format(time.RFC1123Z), fields)
+	part("text/rfc822-headers")
+	b.Write(bytes.ReplaceAll(n.Header[:min(len(n.Header), 32<<10)], []byte("\r"), nil))
+	fmt.Fprintf(&b, "\n--%s--\n", boundary)
+	return bytes.ReplaceAll(b.Bytes(), []byte("\n"), []byte("\r\n"))
+}

@@ -1,0 +1,271 @@
+// Package queue keeps messages until they are delivered, for all nodes together.
+//
+// A message is one object, encrypted with a key of its own, and one entry for each destination. Only the entries have
+// the key, so the content is noise as soon as the last of them is gone.
+//
+// A node works on an entry under a [Claim], which it takes by a conditional write and renews. When a node dies its
+// claims run out, and another node takes them. A node that was only paused finds out at [Claim.Fence], before it does
+// what cannot be taken back. Clocks decide when an entry is tried, never who holds it.
+package queue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"grange/internal/cluster/index/item"
+	"grange/internal/lib/seal"
+	"grange/internal/mail/message"
+	"grange/internal/store"
+	"grange/internal/store/record"
+)
+
+// ErrLost reports that another node has taken the entry, or that it was removed.
+var ErrLost = errors.New("queue: the claim was lost")
+
+const (
+	partition     = "queue"
+	entryPrefix   = "entry/"
+	oncePrefix    = "once/"
+	contentPrefix = "queue/"
+
+	// onceFor is how long an idempotency key is remembered: longer than senders try again.
+	onceFor = 7 * 24 * time.Hour
+)
+
+// Entry is a message for one destination. The caller of Add sets the first group of fields.
+type Entry[Job any] struct {
+	Job Job `json:"job"`
+	// Destination tells which entries go to the same place. Only a few of them are tried at a time. The empty
+	// one is this cluster, and has workers of its own.
+	Destination string `json:"destination"`
+	// Exit is for Options.Preferred.
+	Exit string `json:"exit,omitempty"`
+	// Share says whose room it takes. One share gets half of the workers at most.
+	Share string `json:"share,omitempty"`
+	// Background entries together get fewer, so that slow servers cannot hold up the others.
+	Background bool `json:"background,omitempty"`
+
+	Key        string    `json:"key"`
+	Message    string    `json:"message"` // its id
+	Size       int64     `json:"size"`
+	ContentKey []byte    `json:"content_key"`
+	Created    time.Time `json:"created"`
+	// Due is when any node may claim it: the time of the next attempt, or the end of the present claim.
+	Due time.Time `json:"due"`
+	// Token is that of the present claim; empty: there is none. Node is who has it, or had the last one.
+	Token string `json:"token,omitempty"`
+	Node  string `json:"node,omitempty"`
+	// Fenced: a claim has passed its fence, and has not told how that ended.
+	Fenced bool `json:"fenced,omitempty"`
+}
+
+// Options are the parts of a Queue. All are needed.
+type Options[Job any] struct {
+	Store  *store.Store
+	Bucket string // of the system
+	Node   string
+	Now    func() time.Time
+	// Preferred tells whether entries with an Exit are for this node. It takes others only when they are long overdue.
+	Preferred func(exit string) bool
+	// Work tries an entry, and ends the claim. Its context ends when the claim is lost.
+	Work func(context.Context, *Claim[Job]) error
+	// Failed is told what went wrong in the background, and is tried again.
+	Failed func(error)
+}
+
+// Queue may be used concurrently.
+type Queue[Job any] struct {
+	o    Options[Job]
+	wake chan struct{}
+	mu   struct {
+		sync.Mutex
+		schedule map[string]slot // of all entries, by key, while Run runs
+		working  map[string]slot // those that this node tries, by key
+	}
+}
+
+// New starts nothing.
+func New[Job any](o Options[Job]) *Queue[Job] {
+	q := &Queue[Job]{o: o, wake: make(chan struct{}, 1)}
+	q.mu.schedule, q.mu.working = map[string]slot{}, map[string]slot{}
+	return q
+}
+
+func (q *Queue[Job]) items(ctx context.Context) (record.Partition, error) {
+	b, err := q.o.Store.SystemBucket(ctx, q.o.Bucket)
+	return record.Partition{Store: q.o.Store, Bucket: b, Key: partition}, err
+}
+
+// Add stores a message under a new id, with all its entries or none. With an idempotency key that was used before, it
+// adds nothing and succeeds. The caller bounds the queue by Usage.
+func (q *Queue[Job]) Add(ctx context.Context, id, once string, content message.Content, entries []*Entry[Job]) error {
+	p, err := q.items(ctx)
+	if err != nil {
+		return err
+	}
+	key, now := seal.NewKey(), q.o.Now()
+	_, err = p.Store.PutObject(ctx, p.Bucket, store.PutOptions{
+		Key: contentPrefix + id, Body: message.Reader(content), Size: content.Size(),
+		Encryption: store.Encryption{Customer: &key},
+	})
+	if err != nil {
+		return err
+	}
+	var writes []store.ItemWrite
+	if once != "" {
+		writes = append(writes, record.Put(oncePrefix+once, &now, record.AsRead(0)))
+	}
+	for i, e := range entries {
+		e.Key, e.Message = fmt.Sprint(entryPrefix, id, "/", i), id
+		e.Size, e.ContentKey, e.Created, e.Due = content.Size(), key[:], now, now
+		writes = append(writes, record.Put(e.Key, e, record.AsRead(0)))
+	}
+	if err := p.Change(ctx, writes...); !errors.Is(err, store.ErrPrecondition) {
+		return err
+	}
+	return nil // Tidy removes the content, whose key nobody has
+}
+
+// Each visits the entries of a message, or of all if the id is empty, in the order of the ids.
+func (q *Queue[Job]) Each(ctx context.Context, id string, visit func(*Entry[Job]) error) error {
+	p, err := q.items(ctx)
+	if err != nil {
+		return err
+	}
+	if id != "" {
+		id += "/"
+	}
+	return record.Each(ctx, p, entryPrefix+id, func(_ string, e *Entry[Job]) error { return visit(e) })
+}
+
+// action is what update does with an entry.
+type action int
+
+const (
+	leave action = iota
+	write
+	remove
+)
+
+// update changes an entry as decide says, by a conditional write, and writes more in the same step. It is ErrLost if
+// the entry is gone or was left alone.
+func (q *Queue[Job]) update(
+	ctx context.Context, key string, decide func(*Entry[Job]) action, more ...store.ItemWrite,
+) error {
+	p, err := q.items(ctx)
+	if err != nil {
+		return err
+	}
+	for {
+		e, revision, err := record.Read[Entry[Job]](ctx, p, key)
+		if errors.Is(err, record.ErrNotFound) {
+			return ErrLost
+		} else if err != nil {
+			return err
+		}
+		w := store.ItemWrite{Key: key, Condition: record.AsRead(revision)}
+		switch decide(e) {
+		case leave:
+			return ErrLost
+		case write:
+			w.Data = record.Encode(e)
+		case remove:
+			w.Deleted = true
+		}
+		if err = p.Change(ctx, append(more, w)...); err == nil && w.Deleted {
+			_ = q.dropContent(ctx, p, e.Message) // else Tidy does
+		}
+		if !errors.Is(err, store.ErrPrecondition) {
+			return err
+		}
+	}
+}
+
+// Hurry makes an entry due now. It is ErrLost for one that is being tried.
+func (q *Queue[Job]) Hurry(ctx context.Context, key string) error {
+	return q.update(ctx, key, func(e *Entry[Job]) action {
+		if e.Token != "" {
+			return leave
+		}
+		e.Due, e.Node = q.o.Now(), ""
+		return write
+	})
+}
+
+// Drop removes an entry. An attempt that is under way fails at its fence.
+func (q *Queue[Job]) Drop(ctx context.Context, key string) error {
+	return q.update(ctx, key, func(*Entry[Job]) action { return remove })
+}
+
+// dropContent deletes the content of a message that has no entry.
+func (q *Queue[Job]) dropContent(ctx context.Context, p record.Partition, id string) error {
+	left, err := p.Store.ItemRevisions(ctx, p.Bucket,
+		item.Range{Partition: partition, Span: item.WithPrefix(entryPrefix + id + "/"), Limit: item.WritesMax})
+	if err == nil && len(left.Items) == 0 && !left.More {
+		_, err = p.Store.DeleteObject(ctx, p.Bucket, store.DeleteOptions{Key: contentPrefix + id})
+	}
+	return err
+}
+
+// Tidy forgets old idempotency keys, and deletes contents that a crash has left without entries for a day.
+func (q *Queue[Job]) Tidy(ctx context.Context) error {
+	p, err := q.items(ctx)
+	if err != nil {
+		return err
+	}
+	for o, more := (store.ListOptions{Prefix: contentPrefix, Max: 1000}), true; more; {
+		page, err := p.Store.List(ctx, p.Bucket, o)
+		for _, e := range page.Entries {
+			if err == nil && q.o.Now().Sub(e.Modified) > 24*time.Hour {
+				err = q.dropContent(ctx, p, e.Key[len(contentPrefix):])
+			}
+		}
+		if err != nil {
+			return err
+		}
+		o.After, more = page.Next, page.Truncated
+	}
+	return record.Each(ctx, p, oncePrefix, func(key string, used *time.Time) error {
+		if q.o.Now().Sub(*used) < onceFor {
+			return nil
+		}
+		return p.Change(ctx, store.ItemWrite{Key: key, Deleted: true})
+	})
+}
+
+// Open reads the message of an entry.
+func (q *Queue[Job]) Open(ctx context.Context, e *Entry[Job]) (io.ReadCloser, error) {
+	p, err := q.items(ctx)
+	if err != nil {
+		return nil, err
+	}
+	o, err := p.Store.Head(ctx, p.Bucket, contentPrefix+e.Message, nil)
+	if err != nil {
+		return nil, err
+	}
+	var key seal.Key
+	copy(key[:], e.ContentKey)
+	r := content{object: o}
+	if err = o.Unlock(store.Opener{Customer: &key}); err == nil {
+		r.ReadCloser, err = o.Open(ctx, 0, o.Size)
+	}
+	if err != nil {
+		o.Close()
+		return nil, err
+	}
+	return r, nil
+}
+
+type content struct {
+	io.ReadCloser
+	object *store.Object
+}
+
+func (c content) Close() error {
+	defer c.object.Close()
+	return c.ReadCloser.Close()
+}

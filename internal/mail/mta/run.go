@@ -1,0 +1,123 @@
+package mta
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"grange/internal/identity/people"
+	"grange/internal/lib/panics"
+	"grange/internal/mail/mta/mtasts"
+)
+
+const (
+	flushEvery  = time.Second
+	choresEvery = 15 * time.Minute
+)
+
+// Run sends what is queued, writes traces and does the chores, until ctx ends. It only waits while there is no domain.
+func (m *MTA) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	for started, tick := false, time.Tick(flushEvery); ; {
+		if started {
+			m.warn(ctx, "traces", m.guardedFlush(ctx))
+		} else if m.isSetUp() {
+			started = true
+			running.Go(func() { m.queue.Run(ctx) })
+			running.Go(func() { m.keepHouse(ctx) })
+		}
+		select {
+		case <-tick:
+		case <-ctx.Done():
+			if running.Wait(); started {
+				last, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+				m.warn(last, "traces", m.guardedFlush(last))
+				cancel()
+			}
+			return
+		}
+	}
+}
+
+// isSetUp tells that a mail domain was ever added.
+func (m *MTA) isSetUp() bool {
+	defer panics.Recover("mail queue", nil)
+	s, _ := loadSecret(m.o.Catalog.View())
+	return s != nil
+}
+
+func (m *MTA) guardedFlush(ctx context.Context) error {
+	return panics.Do("mail traces", func() error { return m.flush(ctx) })
+}
+
+func (m *MTA) keepHouse(ctx context.Context) {
+	for tick := time.Tick(choresEvery); ; {
+		select {
+		case <-tick:
+			m.warn(ctx, "chores", panics.Do("mail chores", func() error { return m.chores(ctx) }))
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// duty says which node does the chores, so that a problem is told once. Two at a time do no harm.
+type duty struct {
+	Node string    `json:"node"`
+	Last time.Time `json:"last"`
+}
+
+// chores are done once an hour by one node, and each time while it knows of a problem.
+func (m *MTA) chores(ctx context.Context) error {
+	now, due := m.o.Now(), false
+	err := update(ctx, m, "chores", "duty", func(d *duty) bool {
+		since, known := now.Sub(d.Last).Abs(), m.problems.Load()
+		if due = since >= time.Hour || known == nil || len(*known) > 0; d.Node != m.o.Node {
+			due = since >= 2*time.Hour
+			m.problems.Store(nil)
+		}
+		*d = duty{m.o.Node, now}
+		return due
+	})
+	if err != nil || !due {
+		return err
+	}
+	m.problems.CompareAndSwap(nil, &[]Check{})
+	domains, err := m.Domains(ctx)
+	for _, d := range domains {
+		if d.NextKey == nil && now.Sub(d.Key.Since) > keyLife {
+			err = errors.Join(err, m.RotateKey(ctx, itself, d.Name))
+		}
+	}
+	if m.o.Host != unnamed { // else somebody is only trying it out
+		_, failure := m.Check(ctx, "")
+		err = errors.Join(err, failure)
+	}
+	return errors.Join(err, m.expire(ctx), m.queue.Tidy(ctx), m.removeOrphans(ctx),
+		sweep(ctx, m, policyPartition, func(_ string, c *mtasts.Cached) bool { return c.Expired(now) }),
+		sweep(ctx, m, usagePartition, func(_ string, u *usage) bool {
+			return !slices.ContainsFunc(u.Periods, func(p period) bool { return now.Sub(p.Start) < 7*day })
+		}), m.sendTLSReports(ctx))
+}
+
+// removeOrphans removes the addresses of people who were erased, with their notes and where they forwarded to.
+func (m *MTA) removeOrphans(ctx context.Context) error {
+	v := m.o.Catalog.View()
+	all, err := addressesIn(v, "")
+	for _, a := range all {
+		if p, _ := (people.Snapshot{View: v}).Person(a.Owner.Person); p != nil && p.State == people.Erased {
+			err = errors.Join(err, m.RemoveAddress(ctx, itself, a.Address))
+		}
+	}
+	return err
+}
+
+// Problems are those that the last check has found. Only the node that does the chores has any.
+func (m *MTA) Problems() (all []Check, onDuty bool) {
+	if known := m.problems.Load(); known != nil {
+		return *known, true
+	}
+	return nil, false
+}

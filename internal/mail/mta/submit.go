@@ -1,0 +1,250 @@
+package mta
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"grange/internal/cluster/catalog"
+	"grange/internal/identity/people"
+	"grange/internal/mail/message"
+	"grange/internal/mail/mta/dsn"
+)
+
+// Refusals that frontends may want to say in words of their own.
+var (
+	ErrNotYours = dsn.New(550, "5.7.1 you may not write from this address")
+	ErrNoAuthor = dsn.New(550, "5.6.0 the message needs one From field with your address")
+	ErrLimit    = dsn.New(451, "4.7.1 you have written to as many people as you may for now: try again later")
+	ErrStopped  = dsn.New(550, "5.7.1 your mail to other servers is stopped: ask an administrator")
+)
+
+// activeMember reads a person anew: she may have been suspended, or have left a group, since she logged in.
+func activeMember(v catalog.View, personID string) (*people.Person, error) {
+	p, err := people.Snapshot{View: v}.Person(personID)
+	if errors.Is(err, people.ErrNotFound) || err == nil && p.State != people.Active {
+		return nil, ErrNotYours
+	}
+	return p, err
+}
+
+// mayWriteAs is nil for her own addresses and those of her groups.
+func mayWriteAs(v catalog.View, p *people.Person, address string) error {
+	from, _ := parsePath(address)
+	a, _, err := loadAddress(v, from)
+	if a == nil || a.Owner.Person != p.ID && !p.Belongs(a.Owner.Group) {
+		return cmp.Or(err, error(ErrNotYours))
+	}
+	return nil
+}
+
+// CheckSender tells before a message comes whether a person may send it from an address, and gives her as she is now.
+func (m *MTA) CheckSender(ctx context.Context, p *people.Person, from string) (*people.Person, error) {
+	r, err := m.memberRouter(ctx, p, from)
+	if err != nil {
+		return nil, err
+	}
+	return r.member, nil
+}
+
+func (m *MTA) memberRouter(ctx context.Context, p *people.Person, from string) (*router, error) {
+	r, err := m.newRouter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r.relays = true
+	if r.member, err = activeMember(r.view, p.ID); err == nil && from != "" { // read receipts have none (RFC 8098, 3)
+		err = mayWriteAs(r.view, r.member, from)
+	}
+	return r, err
+}
+
+// Submit sends a member's message to all recipients or to none (RFC 6409), and gives the id of its trace. The sender
+// and the fields From and Sender must be hers. It removes Bcc, adds Date and Message-ID where they are missing, and
+// signs. It keeps no copy for her. [StatusOf] says what she is told of an error.
+func (m *MTA) Submit(
+	ctx context.Context, p *people.Person, from string, to []string, c message.Content,
+) (id string, err error) {
+	return m.SubmitOnce(ctx, p, from, to, c, "")
+}
+
+// SubmitOnce is Submit for a caller that writes the message anew for each try. After trouble of the store, some or all
+// recipients may have it: a try with the same idempotency key, within a week, reaches only the others. With the empty
+// key a repetition is known by its bytes.
+func (m *MTA) SubmitOnce(
+	ctx context.Context, p *people.Person, from string, to []string, c message.Content, once string,
+) (id string, err error) {
+	t, err := m.begin(from, c)
+	event := Event{ID: t.id, Time: m.o.Now(), Step: Submitted, From: p.Name}
+	defer func() { m.traceOutcome(event, err) }()
+	if err = cmp.Or(err, checkHeader(t.header)); err != nil {
+		return t.id, err
+	}
+	r, err := m.memberRouter(ctx, p, from)
+	if err != nil {
+		return t.id, err
+	}
+	authors := slices.Concat(t.header.Addresses("From"), t.header.Addresses("Sender"))
+	if _, ok := authorOf(t.header); !ok || len(authors) > 10 {
+		return t.id, ErrNoAuthor
+	}
+	for _, a := range authors {
+		if err := mayWriteAs(r.view, r.member, a.Email()); err != nil {
+			return t.id, err
+		}
+	}
+	if err := r.add(to...); err != nil {
+		return t.id, err
+	}
+	t.Person, t.Verdict = p.ID, Verdict{Trusted: true, Answerable: true}
+	event.To, event.MessageID = domainOf(to[0]), r.secret.messageID(t.header.Get("Message-ID"))
+	accept := func() error {
+		if err := m.complete(r.view, t, " with ESMTPA"); err != nil {
+			return err
+		}
+		if err := m.chargeMember(ctx, r, t.id); err != nil {
+			return err
+		}
+		return m.dispatch(ctx, t, r)
+	}
+	if once == "" {
+		return t.id, m.once(t, r.secret, to, true, accept)
+	}
+	t.Once = r.secret.hash(append([]string{"submitted", p.ID, once}, slices.Sorted(slices.Values(to))...)...)
+	return t.id, accept()
+}
+
+// complete makes a message that begins here ready to leave. Its Received field does not tell where the author is.
+func (m *MTA) complete(v catalog.View, t *transit, with string) error {
+	author, _ := authorOf(t.header)
+	d, err := loadDomain(v, author.domain)
+	if d == nil {
+		return cmp.Or(err, error(ErrNotYours))
+	}
+	now := m.o.Now().UTC().Format(time.RFC1123Z)
+	fields := "Received: by " + m.o.Host + " (Grange)" + with + " id " + t.id + ";\r\n\t" + now + "\r\n"
+	if t.header.Field("Date") == nil {
+		fields += "Date: " + now + "\r\n"
+	}
+	if t.header.Field("Message-ID") == nil {
+		fields += "Message-ID: <" + t.id + "@" + d.Name + ">\r\n"
+	}
+	t.domain = cmp.Or(domainOf(t.From), d.Name)
+	cleaned := message.EditFields(t.content, t.header, func(f message.Field) message.Field {
+		if f.Is("Bcc") || f.Is("Resent-Bcc") {
+			return nil
+		}
+		return m.disarm(f)
+	})
+	t.content, err = sign(d, prepend(fields, cleaned))
+	return err
+}
+
+// Send queues a message of the system, with the null sender, so that nothing comes back. Its From must be at a domain
+// of ours. once is an idempotency key, or empty.
+func (m *MTA) Send(ctx context.Context, to []string, c message.Content, once string) error {
+	return m.generate(ctx, to, c, once, func(t *transit, _ *router) { t.system = true })
+}
+
+// generate is Send for a message that prepare says more about.
+func (m *MTA) generate(
+	ctx context.Context, to []string, c message.Content, once string, prepare func(*transit, *router),
+) error {
+	ctx, cancel := withPatience(ctx, c.Size())
+	defer cancel()
+	t, err := m.begin("", c)
+	if err = cmp.Or(err, checkHeader(t.header)); err != nil {
+		return err
+	}
+	r, err := m.newRouter(ctx)
+	if err != nil {
+		return err
+	}
+	r.relays, r.bounce, t.Verdict.Trusted, t.Once = true, true, true, r.secret.hash("generated", cmp.Or(once, t.id))
+	prepare(t, r)
+	if err := r.add(to...); err != nil {
+		return err
+	}
+	if err := t.checkRoom(m.queue.Usage(), r.recipients); err != nil && !t.urgent {
+		return err
+	}
+	if err := m.complete(r.view, t, ""); err != nil {
+		return err
+	}
+	author, _ := authorOf(t.header)
+	m.trace(Event{ID: t.id, Step: Generated, From: author.String()})
+	return m.enqueue(ctx, t, r.secret, r.recipients)
+}
+
+// Reply queues an automatic answer to the sender of an arrival, once (RFC 3834). Its From must be an address of the
+// mailbox's owner. It sends nothing, and succeeds, where the sender may be forged or the message is junk or a bounce.
+func (m *MTA) Reply(ctx context.Context, a *Arrival, c message.Content) error {
+	if a.From == "" || !a.Verdict.Answerable || a.Verdict.Junk {
+		return nil
+	}
+	owner := Owner{a.Owner.Person, a.Owner.Group}
+	v, err := m.o.Catalog.Read(ctx)
+	if err != nil {
+		return err
+	}
+	h, err := message.ReadHeader(c)
+	if err != nil {
+		return err
+	}
+	writer := &people.Person{ID: owner.id(), Groups: []string{owner.id()}} // a group writes as its members do
+	if owner.Person != "" {
+		if writer, err = activeMember(v, owner.Person); err != nil {
+			return err
+		}
+	}
+	for _, from := range h.Addresses("From") {
+		if err := mayWriteAs(v, writer, from.Email()); err != nil {
+			return err
+		}
+	}
+	if err := m.chargeAutomatic(ctx, v, owner.id(), 1); err != nil {
+		return err
+	}
+	return m.generate(ctx, []string{a.From}, c, "reply "+owner.id()+a.Once, func(*transit, *router) {})
+}
+
+// Forward queues an arrival for another address, once, with its sender rewritten (SRS). It refuses with a *dsn.Status
+// junk, a message that has been here before, what is beyond the owner's limits, and a rule whose owner or issuer has
+// lost her rights: then the caller keeps it.
+func (m *MTA) Forward(ctx context.Context, a *Arrival, to, issuer string) error {
+	via, _ := parsePath(a.To)
+	switch {
+	case a.Verdict.Junk:
+		return errJunkForward
+	case passedThrough(a.transit.header, via.base()):
+		return errLoop
+	}
+	r, err := m.newRouter(ctx)
+	if err != nil {
+		return err
+	}
+	owner := Owner{a.Owner.Person, a.Owner.Group}
+	if !ruleHolds(r.view, owner, issuer) {
+		return errForwardLapsed
+	}
+	r.header, r.expanded[via.base()] = a.transit.header, errLoop
+	if err := r.resolve(to, via.base(), 1); err != nil {
+		return err
+	}
+	// Mailboxes count here, too: rules that redirect to each other would multiply a message.
+	if err := m.chargeAutomatic(ctx, r.view, owner.id(), max(1, countLeaving(r.recipients))); err != nil {
+		return err
+	}
+	t := &transit{id: m.newID(), content: prepend(deliveredTo(via.base()), a.transit.content)}
+	t.From, t.Verdict, t.Marked, t.Once = a.From, a.Verdict, via.base(), r.secret.hash("forward", owner.id(), a.Once, to)
+	t.Keeper, t.KeeperOnce = owner, a.Once
+	if err := t.checkRoom(m.queue.Usage(), r.recipients); err != nil {
+		return err
+	}
+	m.trace(Event{ID: t.id, Step: Generated, From: via.base()})
+	return m.enqueue(ctx, t, r.secret, r.recipients)
+}
+
+func deliveredTo(address string) string { return "Delivered-To: " + address + "\r\n" }

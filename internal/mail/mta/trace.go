@@ -1,0 +1,244 @@
+package mta
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"grange/internal/cluster/index/item"
+	"grange/internal/lib/phrase"
+	"grange/internal/mail/mta/dsn"
+	"grange/internal/store"
+	"grange/internal/store/record"
+)
+
+// Step is something that happens to a message.
+type Step string
+
+// The steps.
+const (
+	Received  Step = "received"  // from another server
+	Submitted Step = "submitted" // by a member
+	Generated Step = "generated" // a notice, a report, an automatic reply or a redirection
+	Refused   Step = "refused"   // for now or for good: the sender still has it
+	Delivered Step = "delivered" // into a mailbox
+	Junked    Step = "junked"
+	Queued    Step = "queued"
+	Sent      Step = "sent"
+	Deferred  Step = "deferred"
+	Failed    Step = "failed"
+	Repeated  Step = "repeated" // nobody knows whether the other server has it
+	Dropped   Step = "dropped"  // by an operator
+)
+
+// Event is one step of a message. It tells no subject, and of people elsewhere only their domain.
+type Event struct {
+	ID     string      `json:"id"`
+	Time   time.Time   `json:"time"`
+	Node   string      `json:"node"`
+	Step   Step        `json:"step"`
+	From   string      `json:"from,omitempty"`
+	To     string      `json:"to,omitempty"`
+	Server string      `json:"server,omitempty"` // that it came from
+	Status *dsn.Status `json:"status,omitempty"`
+	// MessageID is a keyed hash of that field.
+	MessageID string `json:"message_id,omitempty"`
+}
+
+// Phrase says the event in words.
+func (e Event) Phrase() phrase.Phrase {
+	from, to, status := cmp.Or(e.From, "<>"), cmp.Or(e.To, "?"), cmp.Or(e.Status, &dsn.Status{})
+	switch e.Step {
+	case Received:
+		return phrase.New("mail-step.received", from, e.Server)
+	case Submitted:
+		return phrase.New("mail-step.submitted", from)
+	case Generated:
+		return phrase.New("mail-step.generated", from)
+	case Refused:
+		if !status.Permanent() {
+			return phrase.New("mail-step.postponed", from, to, status.Error())
+		}
+		return phrase.New("mail-step.refused", from, to, status.Error())
+	case Delivered:
+		return phrase.New("mail-step.delivered", to)
+	case Junked:
+		return phrase.New("mail-step.junked", to)
+	case Queued:
+		return phrase.New("mail-step.queued", to)
+	case Sent:
+		return phrase.New("mail-step.sent", to, status.Host, status.Error())
+	case Deferred:
+		return phrase.New("mail-step.deferred", to, status.Reason(), status.Error())
+	case Failed:
+		return phrase.New("mail-step.failed", to, status.Reason(), status.Error())
+	case Repeated:
+		return phrase.New("mail-step.repeated", to)
+	case Dropped:
+		return phrase.New("mail-step.dropped", to)
+	}
+	return phrase.New("detail", string(e.Step), to) // of a newer program
+}
+
+var localParts = regexp.MustCompile(`("[^"]*"|[^\s<]+)@`)
+
+// redact takes the addresses out of a reply: servers like to repeat them.
+func redact(s *dsn.Status) *dsn.Status {
+	if s == nil {
+		return nil
+	}
+	redacted := *s
+	redacted.Text = localParts.ReplaceAllString(s.Text, "...@")
+	return &redacted
+}
+
+func (s secret) messageID(field string) string {
+	if field == "" {
+		return ""
+	}
+	return s.hash("message-id", strings.Trim(field, "<> "))
+}
+
+func (m *MTA) trace(e Event) {
+	e.Time, e.Node, e.Status = cmp.Or(e.Time, m.o.Now()).UTC(), m.o.Node, redact(e.Status)
+	if strings.Contains(strings.ToLower(e.To), "srs0=") { // a correspondent's address is in it
+		e.To = "SRS0=...@" + domainOf(e.To)
+	}
+	if m.o.Traced != nil {
+		m.o.Traced(e)
+	}
+	if e.Step == Refused && !m.refusals.Allow() {
+		return
+	}
+	m.buffer.mu.Lock()
+	defer m.buffer.mu.Unlock()
+	if len(m.buffer.events) < bufferMax {
+		m.buffer.events = append(m.buffer.events, e)
+	}
+}
+
+// traceOutcome notes the first step of a message, or that it was refused.
+func (m *MTA) traceOutcome(e Event, err error) {
+	if err != nil {
+		e.Step, e.Status = Refused, StatusOf(err)
+	}
+	m.trace(e)
+}
+
+// tracePartition is that of the day on which an id was made; false: it is no id.
+func tracePartition(id string) (string, bool) {
+	if len(id) != idDigits || strings.Trim(id, "0123456789abcdef") != "" {
+		return "", false
+	}
+	ms, err := strconv.ParseInt(id[:idTimeDigits], 16, 64)
+	return traces.at(time.UnixMilli(ms)), err == nil
+}
+
+// traceWrites makes one record of the events of each message, by partition.
+func (m *MTA) traceWrites(events []Event) map[string][]store.ItemWrite {
+	byID, writes := map[string][]Event{}, map[string][]store.ItemWrite{}
+	for _, e := range events {
+		byID[e.ID] = append(byID[e.ID], e)
+	}
+	for id, all := range byID {
+		partition, _ := tracePartition(id)
+		for some := range slices.Chunk(all, 20) {
+			writes[partition] = append(writes[partition], record.Put(id+"/"+m.newID(), &some, item.Condition{}))
+		}
+	}
+	return writes
+}
+
+// eventsMax bounds an answer.
+const eventsMax = 5000
+
+func (m *MTA) findEvents(ctx context.Context, partition, prefix string, want func(Event) bool) (all []Event, _ error) {
+	p, err := m.items(ctx, partition)
+	if err != nil {
+		return nil, err
+	}
+	err = record.Each(ctx, p, prefix, func(_ string, some *[]Event) error {
+		for _, e := range *some {
+			if len(all) < eventsMax && want(e) {
+				all = append(all, e)
+			}
+		}
+		return nil
+	})
+	return all, err
+}
+
+func byTime(a, b Event) int { return a.Time.Compare(b.Time) }
+
+// Trace tells what happened to a message of the last two weeks, by our id or by its Message-ID. It may be ErrNotFound.
+func (m *MTA) Trace(ctx context.Context, id string) (all []Event, err error) {
+	s, err := m.readyToTell(ctx)
+	if s == nil {
+		return nil, cmp.Or(err, ErrNotFound)
+	}
+	firsts := []Event{{ID: id}}
+	if _, ours := tracePartition(id); !ours {
+		firsts = nil
+		hash := s.messageID("<" + id + ">")
+		for _, partition := range traces.all(m.o.Now()) {
+			found, err := m.findEvents(ctx, partition, "", func(e Event) bool { return e.MessageID == hash })
+			if err != nil {
+				return nil, err
+			}
+			firsts = append(firsts, found...)
+		}
+	}
+	for _, first := range firsts[:min(len(firsts), 20)] {
+		partition, _ := tracePartition(first.ID)
+		found, err := m.findEvents(ctx, partition, first.ID+"/", func(Event) bool { return true })
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, found...)
+	}
+	if slices.SortStableFunc(all, byTime); len(all) == 0 {
+		return nil, ErrNotFound
+	}
+	return all, nil
+}
+
+// Recent gives up to so many events of the latest messages, the oldest first.
+func (m *MTA) Recent(ctx context.Context, limit int) (all []Event, err error) {
+	if s, err := m.readyToTell(ctx); s == nil {
+		return nil, err
+	}
+	limit = min(max(limit, 1), eventsMax)
+	for _, partition := range traces.all(m.o.Now()) {
+		p, err := m.items(ctx, partition)
+		if err != nil {
+			return nil, err
+		}
+		_, records, _, err := record.Latest[[]Event](ctx, p, "", limit-len(all))
+		if err != nil {
+			return nil, err
+		}
+		for _, some := range records {
+			all = append(all, *some...)
+		}
+		if len(all) >= limit {
+			break
+		}
+	}
+	slices.SortStableFunc(all, byTime)
+	return all[max(0, len(all)-limit):], nil
+}
+
+// readyToTell writes what this node knows. The secret is nil after an error, and where there never was mail: looking
+// must not make a bucket.
+func (m *MTA) readyToTell(ctx context.Context) (secret, error) {
+	r, err := m.newRouter(ctx)
+	if err != nil || r.secret == nil {
+		return nil, err
+	}
+	m.warn(ctx, "traces", m.flush(ctx))
+	return r.secret, nil
+}

@@ -1,0 +1,105 @@
+package smtp
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/emersion/go-sasl"
+	gosmtp "github.com/emersion/go-smtp"
+
+	"grange/internal/identity/people"
+	"grange/internal/lib/admission"
+	"grange/internal/lib/quorum"
+	"grange/internal/mail/mailbox"
+	"grange/internal/mail/mta/dsn"
+)
+
+var (
+	errLogInFirst = dsn.New(530, "5.7.0 log in first")
+	errRevoked    = dsn.New(530, "5.7.0 this login holds no more")
+	errPassword   = dsn.New(535, "5.7.8 the name or the password is wrong")
+	errLogInLater = dsn.New(454, "4.7.0 the password cannot be checked now: try again later")
+)
+
+// loginTimeout is how long a client waits for the check of its login, during an election for example.
+const loginTimeout = 20 * time.Second
+
+// AuthMechanisms implements gosmtp.AuthSession.
+func (s *session) AuthMechanisms() []string {
+	if s.Mode != Submission {
+		return nil
+	}
+	return []string{sasl.Plain, sasl.Login}
+}
+
+// Auth implements gosmtp.AuthSession (RFC 4954).
+func (s *session) Auth(mechanism string) (sasl.Server, error) {
+	switch {
+	case s.Mode != Submission:
+		return nil, gosmtp.ErrAuthUnsupported
+	case mechanism == sasl.Plain:
+		return sasl.NewPlainServer(func(as, name, password string) error {
+			if as != "" && as != name {
+				return gosmtp.ErrAuthFailed
+			}
+			return s.logIn(name, password)
+		}), nil
+	case mechanism == sasl.Login:
+		return &loginMechanism{session: s}, nil
+	}
+	return nil, gosmtp.ErrAuthUnknownMechanism
+}
+
+// loginMechanism is LOGIN, which never became a standard. Outlook knows no other.
+type loginMechanism struct {
+	session *session
+	name    []byte
+}
+
+func (l *loginMechanism) Next(response []byte) (challenge []byte, done bool, err error) {
+	switch {
+	case l.name != nil:
+		return nil, true, l.session.logIn(string(l.name), string(response))
+	case response == nil:
+		return []byte("Username:"), false, nil
+	}
+	l.name = response
+	return []byte("Password:"), false, nil
+}
+
+func (s *session) logIn(name, password string) error {
+	return s.serve(func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, loginTimeout)
+		defer cancel()
+		l, err := s.Mailboxes.LogIn(ctx, people.Attempt{Name: name, Password: password, Client: s.conn.client, Agent: "SMTP"})
+		switch {
+		case err == nil:
+			s.login = l
+			admission.Permit(ctx)
+			return nil
+		case errors.Is(err, quorum.ErrUnavailable): // not the client's mistake
+			return errLogInLater
+		case s.conn.mistakes(mistakesMax / 4):
+			return errMistakes
+		case errors.Is(err, people.ErrRefused) || errors.Is(err, people.ErrKeyClosed):
+			return errPassword
+		}
+		return errLogInLater
+	})
+}
+
+// holds is asked before and after each message, so that a password that was taken back sends nothing more.
+func holds(ctx context.Context, l *mailbox.Login) error {
+	if l == nil {
+		return errLogInFirst
+	}
+	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
+	defer cancel()
+	err := l.Holds(ctx)
+	if errors.Is(err, people.ErrRefused) {
+		return errRevoked
+	}
+	admission.Permit(ctx)
+	return err
+}

@@ -1,0 +1,122 @@
+package core
+
+import (
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"grange/internal/lib/id"
+	"grange/internal/raft/raftgroup/grouppb"
+)
+
+// askLease asks the leader for a lease.
+func (g *Group) askLease() {
+	l := &g.lease
+	if !g.cfg.Leases.Serve || g.lead == localReplica || g.place.index == 0 || g.leaving.left {
+		return
+	}
+	l.asks++
+	l.asked = remember(l.asked, leaseRound{l.asks, g.term, l.now})
+	g.send(Message{To: g.lead, Lease: &grouppb.Lease{Term: g.term, Ask: l.asks}})
+}
+
+// stepLease takes what another replica says about leases.
+func (g *Group) stepLease(from id.Replica, m *grouppb.Lease) {
+	g.refresh()
+	if m.GetTerm() != g.term {
+		return
+	}
+	switch {
+	case g.isLeader && m.GetAsk() != 0:
+		g.grant(from, m.GetAsk())
+	case !g.isLeader && from == g.lead:
+		g.gate.stable = max(g.gate.stable, m.GetStable())
+		if m.GetGrant() != 0 {
+			g.hold(m)
+		}
+	}
+}
+
+// grant gives a replica what is left of our own lease.
+func (g *Group) grant(to id.Replica, ask uint64) {
+	l := &g.lease
+	if !g.leads() || l.transfer != 0 || g.changesMembers() || !g.keepsUp(to) {
+		return
+	}
+	hold := int64(l.expiry - l.now)
+	if !g.cfg.Leases.keeps(GrantWhatIsLeft) {
+		hold = g.cfg.Leases.Hold
+	}
+	// The other clock may be slower.
+	until := l.now + Instant(hold/1000*g.cfg.Leases.Promise/(g.cfg.Leases.Hold/1000)) + 10_000
+	l.granted[to] = max(l.granted[to], until)
+	g.send(Message{To: to, Lease: &grouppb.Lease{
+		Term: g.term, Grant: ask, Hold: uint64(hold), Stable: g.gate.stable,
+	}})
+}
+
+// changesMembers tells whether a change of membership is coming, or is in the log and not finished.
+func (g *Group) changesMembers() bool {
+	l := &g.lease
+	return g.cfg.Leases.keeps(NoneGrantedInChange) &&
+		(l.changing || l.now < l.changeComing || len(g.place.conf.GetVotersOutgoing()) > 0)
+}
+
+// keepsUp tells whether a member has what was committed a moment ago. Writes would wait for one that has not.
+func (g *Group) keepsUp(r id.Replica) (ok bool) {
+	g.rn.WithProgress(func(other uint64, _ raft.ProgressType, pr progress) {
+		if id.Replica(other) == r {
+			ok = pr.Match >= g.lease.lately[1]
+		}
+	})
+	return ok
+}
+
+// hold takes a grant.
+func (g *Group) hold(m *grouppb.Lease) {
+	l := &g.lease
+	ask, ok := find(&l.asked, m.GetGrant())
+	if !ok || ask.term != g.term || m.GetHold() > uint64(g.cfg.Leases.Hold) {
+		return
+	}
+	if !g.cfg.Leases.keeps(LeaseFromAsking) {
+		ask.at = l.now
+	}
+	b := heldLease{leader: g.lead, term: g.term, expiry: ask.at + Instant(m.GetHold()), stable: m.GetStable()}
+	if !g.cfg.Leases.keeps(LogReachesGrant) {
+		b.stable = 0
+	}
+	if l.held.term != b.term || b.expiry > l.held.expiry {
+		l.held = b
+	}
+}
+
+// readHere gives the index that must be applied before this replica may answer reads that were asked by now, without
+// asking anybody. ok is false when it has no lease. What was acknowledged anywhere before now is in the log here, up to
+// its written end: the leader counted on it.
+func (g *Group) readHere() (index uint64, ok bool) {
+	if g.leads() {
+		return g.gate.stable, true
+	}
+	b := g.lease.held
+	if !g.cfg.Leases.Serve || b.leader == localReplica || b.leader != g.lead || b.term != g.term ||
+		g.lease.now >= b.expiry || g.log.last < b.stable {
+		return 0, false
+	}
+	if !g.cfg.Leases.keeps(ReadWaitsForLog) {
+		return 0, true
+	}
+	return g.log.last, true
+}
+
+func (g *Group) leased() bool {
+	_, ok := g.readHere()
+	return ok
+}
+
+// answerRead answers another replica's ReadIndex by our lease.
+func (g *Group) answerRead(m *raftpb.Message) {
+	g.send(Message{To: id.Replica(m.GetFrom()), Raft: &raftpb.Message{
+		Type: raftpb.MsgReadIndexResp.Enum(), From: new(uint64(g.self)), To: new(m.GetFrom()), Term: new(g.term),
+		Index: new(g.gate.stable), Entries: m.GetEntries(),
+	}})
+}

@@ -1,0 +1,180 @@
+package certificates
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"path"
+	"reflect"
+	"time"
+
+	"github.com/caddyserver/certmagic"
+	"github.com/mholt/acmez/v3"
+	"github.com/mholt/acmez/v3/acme"
+	"go.uber.org/zap"
+
+	"grange/internal/cluster/catalog"
+)
+
+// authority is the one that issues certificates, as certmagic speaks with it. There is one issuer for each way to prove
+// that a name is ours, so that an order is one validation, and is counted as one.
+type authority struct {
+	http, tls, dns *certmagic.ACMEIssuer // dns is nil without a provider
+	zones          *certmagic.ACMEIssuer // nil without Options.Zones
+	listener       net.Listener
+}
+
+// issued is a new certificate with its key, and when the authority wants it to be replaced.
+type issued struct {
+	chain, key []byte
+	leaf       *x509.Certificate
+	renewal    *acme.RenewalInfo // nil: it does not say
+}
+
+// openAuthority prepares for orders, until close.
+func openAuthority(ctx context.Context, o Options, s *storage) (*authority, error) {
+	// While a challenge is open, certmagic listens on the ports 80 and 443 by itself, unless somebody else does. Here
+	// somebody always does: the node answers challenges at its own listeners, and opens no others behind its operator's
+	// back.
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, fmt.Errorf("certificates: %w", err)
+	}
+	go func() {
+		for {
+			c, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			_ = c.Close()
+		}
+	}()
+	port := listener.Addr().(*net.TCPAddr).Port
+	issuer := certmagic.ACMEIssuer{
+		CA: o.Directory, Email: o.Email, Agreed: true, Profile: o.Profile, TrustedRoots: o.Roots,
+		ListenHost: "127.0.0.1", AltHTTPPort: port, AltTLSALPNPort: port,
+		Logger: zap.NewNop(), // what matters is in the errors
+	}
+	a := &authority{listener: listener}
+	with := func(change func(*certmagic.ACMEIssuer)) *certmagic.ACMEIssuer {
+		one := issuer
+		change(&one)
+		return certmagic.NewACMEIssuer(&certmagic.Config{Storage: s, Logger: zap.NewNop()}, one)
+	}
+	a.http = with(func(i *certmagic.ACMEIssuer) { i.DisableTLSALPNChallenge = true })
+	a.tls = with(func(i *certmagic.ACMEIssuer) { i.DisableHTTPChallenge = true })
+	if o.DNS != nil {
+		a.dns = with(func(i *certmagic.ACMEIssuer) {
+			i.DNS01Solver = &certmagic.DNS01Solver{
+				DNSManager: certmagic.DNSManager{DNSProvider: o.DNS, Resolvers: o.Nameservers},
+			}
+		})
+	}
+	if o.Zones != nil {
+		a.zones = with(func(i *certmagic.ACMEIssuer) { i.DNS01Solver = zoneSolver{o.Zones} })
+	}
+	return a, nil
+}
+
+func (a *authority) close() error { return a.listener.Close() }
+
+// order gets a certificate for a name, in place of the old one, if there is one.
+func (a *authority) order(
+	ctx context.Context, by *certmagic.ACMEIssuer, name string, old *x509.Certificate,
+) (*issued, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	request, err := acmez.NewCSR(key, []string{name})
+	if err != nil {
+		return nil, err
+	}
+	if err := by.PreCheck(ctx, []string{name}, false); err != nil {
+		return nil, err
+	}
+	got, err := by.Issue(replacing{ctx, old}, request) //nolint:contextcheck // it is ctx, and knows more
+	if err != nil {
+		return nil, err
+	}
+	out := &issued{chain: got.Certificate}
+	if out.key, err = certmagic.PEMEncodePrivateKey(key); err != nil {
+		return nil, err
+	}
+	if len(out.chain) > chainMax {
+		return nil, fmt.Errorf("the authority sent a chain of %d bytes: at most %d", len(out.chain), chainMax)
+	}
+	block, _ := pem.Decode(out.chain)
+	if block == nil {
+		return nil, errors.New("the authority sent no certificate")
+	}
+	if out.leaf, err = x509.ParseCertificate(block.Bytes); err != nil {
+		return nil, fmt.Errorf("the certificate that the authority sent: %w", err)
+	}
+	if meta, ok := got.Metadata.(acme.Certificate); ok {
+		out.renewal = meta.RenewalInfo
+	}
+	return out, nil
+}
+
+// replacing tells certmagic which certificate an order replaces (RFC 9773, section 5), so that it does not count for
+// the authority's limits. Its own renewals tell it under a key that it does not export.
+type replacing struct {
+	context.Context
+	old *x509.Certificate
+}
+
+// Value implements context.Context.
+func (r replacing) Value(key any) any {
+	if k := reflect.ValueOf(key); r.old != nil && k.Kind() == reflect.String && k.String() == "ari_replaces" {
+		return r.old
+	}
+	return r.Context.Value(key)
+}
+
+// schedule is when to replace a certificate, and when to ask the authority again. Without its word that is when a third
+// of the time is left; with it, a tenth at least.
+func schedule(leaf *x509.Certificate, info *acme.RenewalInfo, now time.Time) (renew, ask time.Time) {
+	lifetime := leaf.NotAfter.Sub(leaf.NotBefore)
+	if info == nil || !info.HasWindow() {
+		return leaf.NotAfter.Add(-lifetime / 3), leaf.NotAfter
+	}
+	if latest := leaf.NotAfter.Add(-lifetime / 10); info.SelectedTime.Before(latest) {
+		renew = info.SelectedTime
+	} else {
+		renew = latest
+	}
+	ask = now.Add(min(24*time.Hour, lifetime/10))
+	if info.RetryAfter != nil && info.RetryAfter.After(ask) {
+		ask = *info.RetryAfter
+	}
+	return renew, ask
+}
+
+// challenge is the one that is open for a name, whichever node ordered; fs.ErrNotExist: none is.
+func challenge(v catalog.View, directory, name string) (c acme.Challenge, err error) {
+	issuer := (&certmagic.ACMEIssuer{CA: directory}).IssuerKey()
+	keys := certmagic.StorageKeys
+	f, err := fileOf(v, path.Join("acme", keys.Safe(issuer), challengeFiles, keys.Safe(name)+".json"))
+	if err != nil {
+		return c, err
+	}
+	if err := json.Unmarshal(f.Content, &c); err != nil {
+		return c, fmt.Errorf("certificates: %s: %w", f.Key, err)
+	}
+	if c.Identifier.Value != name {
+		return c, fs.ErrNotExist
+	}
+	return c, nil
+}
+
+// challengeFiles is the directory in which certmagic keeps open challenges.
+const challengeFiles = "challenge_tokens"
