@@ -210,8 +210,8 @@ func TestNodeSurvivesAPanicInEachFrontendAndWorker(t *testing.T) {
 		{"smtp", "mail/smtp.", lineProbe(append([]string{"", "220", "HELO localhost", "250"}, send...)...)},
 		{"lmtp", "mail/smtp.", lineProbe(append([]string{"", "220", "LHLO localhost", "250 "}, send...)...)},
 		{"submission", "mail/smtp.", lineProbe("", "220", "EHLO localhost", "250 ", "AUTH PLAIN "+panicLogin, "235")},
-		{"ldap", "api/ldap.", ldapProbe},
-		{"dns", "api/nameserver.", dnsProbe},
+		{"ldap", "identity/ldap.", ldapProbe},
+		{"dns", "dns/nameserver.", dnsProbe},
 	}
 	probed := map[string]bool{}
 	for _, f := range frontends {
