@@ -101,7 +101,7 @@ generate: .tools/bin/protoc-gen-go ## Write all generated files again
 verify-generate: .tools/bin/protoc-gen-go ## Tell whether the generated files are what make generate writes
 	PATH="$(CURDIR)/.tools/bin:$$PATH" tools/verify-generate.sh
 
-bench: ## Run the benchmarks beside the code; see docs/benchmarks.md for the store as a whole
+bench: ## Run the benchmarks beside the code; see docs/reference/benchmarks.md for the store as a whole
 	go test -run '^$$' -bench . -benchmem ./...
 
 clean: ## Remove what was built

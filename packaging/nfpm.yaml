@@ -32,7 +32,7 @@ contents:
   - src: CHANGELOG.md
     dst: /usr/share/doc/grange/CHANGELOG.md
     file_info: { mode: 0644 }
-  - src: docs/operate.md
+  - src: docs/operate/operate.md
     dst: /usr/share/doc/grange/operate.md
     file_info: { mode: 0644 }
 scripts:

@@ -92,7 +92,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Somebody opens many connections to {{ $labels.instance }} and asks for nothing.'
-          description: 'See "Strangers" in docs/operate.md.'
+          description: 'See "Strangers" in docs/operate/operate.md.'
       - alert: GrangeEventsDropped
         expr: >-
           sum by (job) (grange_events_lost_total)

@@ -104,7 +104,7 @@ func (a *app) accountQuotaCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "quota ACCOUNT SIZE", Short: "Limit how much all buckets of an account hold together; 0 is no limit",
 		Long: "quota counts all versions, parts and properties in all buckets, and the account's mail and calendars.\n" +
-			"Writes through several nodes at the same moment can pass it a little: see docs/operate.md.",
+			"Writes through several nodes at the same moment can pass it a little: see docs/operate/quotas.md.",
 		Args: exactly("ACCOUNT", "SIZE"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			n, err := config.ParseSize(args[1])

@@ -95,7 +95,7 @@ type chapter struct{ title, commands string }
 // chapters reads the sections below a heading of the manual.
 func chapters(t *testing.T, heading string) (all []chapter) {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/operate.md")
+	page, err := os.ReadFile("../../docs/operate/operate.md")
 	if err != nil {
 		t.Fatal(err)
 	}

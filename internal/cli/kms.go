@@ -115,7 +115,7 @@ func (a *app) kmsDestroyCommand() *cobra.Command {
 			"all objects, also those under\n" +
 			"an Object Lock, whose records stay. It asks for the name of the key. Backups that were made before have the key, " +
 			"until they are\n" +
-			"forgotten: see docs/operate.md, \"Keys by name\".",
+			"forgotten: see docs/operate/encryption.md.",
 	}
 	c.Flags().StringVar(&confirmed, "confirm", "", "`NAME` of the key once more, instead of being asked")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {

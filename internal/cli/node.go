@@ -103,7 +103,7 @@ func (a *app) nodeBlockCommand() *cobra.Command {
 			}
 			fmt.Fprintf(w, "node %s is shut out. Next:\n"+
 				"  1. \"grange layout apply\" gives its work to others; \"grange node forget\" takes it off the list after that.\n"+
-				"  2. Change what it knew: access keys, webhooks, the key of backups. docs/operate.md, \"A stolen machine\", has "+
+				"  2. Change what it knew: access keys, webhooks, the key of backups. docs/operate/stolen-node.md has "+
 				"the list.\n",
 				admin.Called(b.Name, b.Node))
 		})

@@ -16,7 +16,7 @@ func (a *app) reachCommand() *cobra.Command {
 	c := a.onNode(&cobra.Command{
 		Use: "reach", Short: "Probe each node's public addresses and ports from the other zones", Args: exactly(),
 		Long: "Reach has every port probed from the other zones, and shows the result with the addresses that DNS should " +
-			"give.\nThe nodes do the same all the time; docs/reachability.md tells how.",
+			"give.\nThe nodes do the same all the time; docs/operate/reachability.md tells how.",
 	})
 	c.Flags().BoolVar(&cached, "cached", false, "show the last result without probing")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {

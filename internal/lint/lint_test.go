@@ -244,7 +244,7 @@ func TestEveryDependencyHasItsReason(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile(filepath.Join(root, "docs", "dependencies.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "develop", "dependencies.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -266,12 +266,12 @@ func TestEveryDependencyHasItsReason(t *testing.T) {
 	}
 	for m := range used {
 		if !bytes.Contains(page, []byte("`"+m+"`")) {
-			t.Errorf("docs/dependencies.md does not say why we depend on %s <- please add a line", m)
+			t.Errorf("docs/develop/dependencies.md does not say why we depend on %s <- please add a line", m)
 		}
 	}
 	for _, m := range regexp.MustCompile("(?m)^\\| `([^`]+)` ").FindAllSubmatch(page, -1) {
 		if !used[string(m[1])] {
-			t.Errorf("docs/dependencies.md names %s, which nothing imports <- please take the line out", m[1])
+			t.Errorf("docs/develop/dependencies.md names %s, which nothing imports <- please take the line out", m[1])
 		}
 	}
 }

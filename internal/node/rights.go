@@ -13,7 +13,7 @@ import (
 )
 
 // deciders are the calls that only nodes may make which store blocks or vote; see cluster.State.Decides and "Who can
-// see and do what" in docs/operate.md. A gateway needs none of them to serve its clients.
+// see and do what" in docs/operate/operate.md. A gateway needs none of them to serve its clients.
 var deciders = map[string]bool{
 	remote.MethodDelete: true, // its group's leader decides that
 	methodSurvey:        true,

@@ -14,7 +14,7 @@ import (
 	"grange/internal/mail/imap/imaptest"
 )
 
-// measureMail runs one of the measurements of docs/benchmarks.md.
+// measureMail runs one of the measurements of docs/reference/benchmarks.md.
 func measureMail(t *testing.T, measure func(*postbox)) {
 	if !*full {
 		t.Skip("only in the full form")

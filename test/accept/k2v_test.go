@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// Garage's own client does its whole set of commands, as docs/k2v.md shows it to newcomers.
+// Garage's own client does its whole set of commands, as docs/reference/k2v.md shows it to newcomers.
 func TestK2VClientWorksUnchanged(t *testing.T) {
 	address := freeAddress(t)
 	start(t, with("--k2v-listen", address))

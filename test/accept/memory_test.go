@@ -17,7 +17,7 @@ import (
 )
 
 // The anonymous memory that an idle node with all services and 200 people stays under, in bytes: alone after little
-// use, and in a cluster after more. The aim for both is the first; docs/benchmarks.md has the figures.
+// use, and in a cluster after more. The aim for both is the first; docs/reference/benchmarks.md has the figures.
 const (
 	usedAloneMax   = 120_000_000
 	usedClusterMax = 220_000_000
@@ -116,7 +116,7 @@ func TestUsedNodeIsSmallAgain(t *testing.T) {
 		}
 		must(t, members.Wait())
 		if *full {
-			time.Sleep(3 * time.Minute) // the figure of docs/benchmarks.md is that of this moment
+			time.Sleep(3 * time.Minute) // the figure of docs/reference/benchmarks.md is that of this moment
 		}
 		usedMax := int64(pick(usedAloneMax, usedClusterMax))
 		for i, n := range nodes {

@@ -17,8 +17,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-// behindNginx starts nginx with its defaults in front of the server, but for the two settings that docs/operate.md
-// names, and gives its address.
+// behindNginx starts nginx with its defaults in front of the server, but for the two settings that
+// docs/operate/reverse-proxy.md names, and gives its address.
 func (s *server) behindNginx() string {
 	s.t.Helper()
 	program, err := exec.LookPath("nginx")

@@ -241,15 +241,15 @@ func TestSynapseLogsMembersIn(t *testing.T) {
 
 var ldapRecipe = regexp.MustCompile(`(?s)\*\*Synapse\*\*.*?\n\n((?:    [^\n]*\n)+)`)
 
-// With the text of docs/ldap.md, Synapse finds members by LDAP, and lets them in with their own password or one that
-// they made for such programs. They keep their accounts when they log in by way of a browser later.
+// With the text of docs/operate/ldap.md, Synapse finds members by LDAP, and lets them in with their own password or one
+// that they made for such programs. They keep their accounts when they log in by way of a browser later.
 func TestSynapseFindsMembersByLDAP(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "ldap.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "operate", "ldap.md"))
 	must(t, err)
 	recipe := ldapRecipe.FindSubmatch(page)
 	if recipe == nil {
-		t.Fatal("docs/ldap.md has no recipe for Synapse")
+		t.Fatal("docs/operate/ldap.md has no recipe for Synapse")
 	}
 	s := start(t, withMembers)
 	s.grange("group", "create", "directory")

@@ -26,8 +26,9 @@ const (
 	filmsMade = 27
 )
 
-// Films are kept in two homes and letters in three, as docs/operate.md says. The numbers are lowered and raised while
-// clients write, and while a home is away. No request fails, no content is lost, and the disks have their room again.
+// Films are kept in two homes and letters in three, as docs/operate/replication.md says. The numbers are lowered and
+// raised while clients write, and while a home is away. No request fails, no content is lost, and the disks have their
+// room again.
 func TestFilmsInTwoHomesAndLettersInThree(t *testing.T) {
 	sideBySide(t, normalLoad)
 	s := begin(t, fleet.Config{

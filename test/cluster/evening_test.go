@@ -31,7 +31,7 @@ var (
 
 func commandsOfPage(t *testing.T, name string) (all []pageCommand) {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/" + name)
+	text, err := os.ReadFile("../../docs/start/" + name)
 	must(t, err)
 	for _, block := range codeBlock.FindAllStringSubmatch(string(text), -1) {
 		for rest := block[1]; rest != ""; {

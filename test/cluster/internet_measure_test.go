@@ -114,7 +114,7 @@ func (m *outageMeter) table(events ...string) string {
 	return b.String()
 }
 
-// The table in docs/benchmarks.md. A visit is disturbed if it fails or takes more than two seconds.
+// The table in docs/reference/benchmarks.md. A visit is disturbed if it fails or takes more than two seconds.
 func TestMeasureOutagesFromTheInternet(t *testing.T) {
 	c, gated := startThreeSites(t)
 	// Java uses one address for 30 s, so a single virtual machine meets the dead site only in one event of three.

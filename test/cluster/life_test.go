@@ -23,7 +23,7 @@ const (
 	finn
 )
 
-// The life of a cluster, from the first evening to the loss of most homes. Every command is one that docs/operate.md
+// The life of a cluster, from the first evening to the loss of most homes. Every command is one that docs/operate
 // gives for the day.
 //
 // All the time clients write, read and delete through each node that is up, and repeat nothing. After each chapter no

@@ -363,7 +363,7 @@ func (l *mailLoad) checkOutgoing(t *testing.T) (wrong []string) {
 	return wrong
 }
 
-// How long one client waits at each home, for docs/benchmarks.md.
+// How long one client waits at each home, for docs/reference/benchmarks.md.
 func TestMailBetweenTowns(t *testing.T) {
 	if !*geo {
 		t.Skip("a measurement: scripts/cluster-test.sh --geo")

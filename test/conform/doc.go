@@ -9,6 +9,6 @@
 // side.
 //
 // A test is named for an operation of S3, or for a matter that all of them share, and its cases are sentences:
-// docs/s3-coverage.md is made of these names by package gen, which tells when the page is not current. Start it with
-// scripts/conform.sh.
+// docs/reference/s3-coverage.md is made of these names by package gen, which tells when the page is not current. Start
+// it with scripts/conform.sh.
 package conform

@@ -1,5 +1,6 @@
 // Package imap lets mail programs read and sort mail: IMAP4rev1 (RFC 3501) and IMAP4rev2 (RFC 9051), with the
-// extensions that docs/imap.md lists. It parses and answers. Package mailbox decides about rights, UIDs and quotas.
+// extensions that docs/reference/imap.md lists. It parses and answers. Package mailbox decides about rights, UIDs and
+// quotas.
 //
 // A connection carries out one command after the other. All that it knows of the selected folder is a snapshot, which
 // it shares with other connections, and the expunged messages of which it could not tell its client yet: see selection.

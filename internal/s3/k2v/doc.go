@@ -5,5 +5,5 @@
 // causality token of a read that had both. Where Garage agrees in the end, this agrees at once: whoever reads, through
 // whichever node, gets what was acknowledged before. A batch is one atomic step for each partition that it names.
 //
-// docs/k2v.md describes the API, and where it differs from Garage's.
+// docs/reference/k2v.md describes the API, and where it differs from Garage's.
 package k2v

@@ -1,4 +1,4 @@
-"""Measures the figures of calendars in docs/benchmarks.md."""
+"""Measures the figures of calendars in docs/reference/benchmarks.md."""
 
 import os
 import pathlib

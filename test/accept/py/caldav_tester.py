@@ -1,4 +1,4 @@
-"""Runs caldav-server-tester with two people who invite each other. docs/caldav.md explains the known deviations."""
+"""Runs caldav-server-tester with two people who invite each other. docs/reference/caldav.md explains the known deviations."""
 
 import json
 import os

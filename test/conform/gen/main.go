@@ -1,4 +1,4 @@
-// Program gen writes docs/s3-coverage.md, so that the page cannot say what is not so.
+// Program gen writes docs/reference/s3-coverage.md, so that the page cannot say what is not so.
 //
 // What people wrote is coverage.md.in beside this file: tables of operations with their state, and notes. To each row
 // of a table of operations the program adds the tests of package conform that show it, with the number of their named
@@ -19,7 +19,7 @@ import (
 const root = "../../.."
 
 // pagePath is the page, from the root.
-const pagePath = "docs/s3-coverage.md"
+const pagePath = "docs/reference/s3-coverage.md"
 
 func main() {
 	page, err := makePage(root)
