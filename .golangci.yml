@@ -39,7 +39,7 @@ linters:
             - { pkg: go.opentelemetry.io, desc: "use package trace: OpenTelemetry is behind it" }
         pebble-stays-in-its-places:
           files: ["**", "!**/internal/lib/kv/**", "!**/internal/cluster/block/disk/**",
-            "!**/internal/node/**", "!**/internal/lib/ballast/**", "!$test"]
+            "!**/internal/node/**", "!**/internal/cluster/diskspace/**", "!**/internal/lib/ballast/**", "!$test"]
           deny:
             - { pkg: github.com/cockroachdb/pebble, desc: "use package kv: Pebble is behind it" }
     # Closing what was only read loses nothing, nor does closing a batch: Commit told what became of it.

@@ -47,6 +47,10 @@ var house = []tier{
 	},
 	{name: "the store", packages: "store"},
 	{
+		name:     "protocols between nodes",
+		packages: "cluster/relay cluster/clock cluster/diskspace cluster/discovery cluster/recovery",
+	},
+	{
 		name: "what works with the parts",
 		packages: "store/access store/kms store/notify cluster/replica cluster/membership cluster/repair " +
 			"cluster/rebalance web/certificates",

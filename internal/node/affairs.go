@@ -15,7 +15,7 @@ import (
 func (n *node) openAffairs() {
 	n.affairs = association.New(association.Options{
 		Store: n.store, Catalog: n.catalog, People: n.people, MTA: n.mta, Name: n.c.ConsoleName, URL: n.consoleURL(),
-		Language: console.Language, Now: n.clocks.agreed, Logger: n.log,
+		Language: console.Language, Now: n.clocks.NowOrLocal, Logger: n.log,
 	})
 }
 

@@ -22,7 +22,7 @@ const methodAlerts = "node/alerts"
 func (n *node) openAlerts(context.Context) error {
 	n.alerts = alert.New(alert.Options{
 		Catalog: n.catalog, Self: n.dir.node, Senders: n.alertSenders, Delay: n.c.AlertDelay, Name: n.c.ConsoleName,
-		Language: console.Language, Now: n.clocks.agreed, Logger: n.log,
+		Language: console.Language, Now: n.clocks.NowOrLocal, Logger: n.log,
 		Mail: func(ctx context.Context, to []string, mail []byte, once string) error {
 			return n.mta.Send(ctx, to, bytes.NewReader(mail), once)
 		},
@@ -34,7 +34,7 @@ func (n *node) openAlerts(context.Context) error {
 			return n.rpc.Call(ctx, to, methodAlerts, request)
 		},
 	})
-	n.rpc.methods.Handle(map[string]transport.Handler{methodAlerts: n.alerts.Handle})
+	n.rpc.Methods.Handle(map[string]transport.Handler{methodAlerts: n.alerts.Handle})
 	return nil
 }
 
@@ -44,7 +44,7 @@ func (n *node) alertSenders() []id.Node {
 		return nil
 	}
 	up, s := []id.Node{n.dir.node}, n.members.State()
-	for _, p := range n.rpc.stats() {
+	for _, p := range n.rpc.Stats() {
 		if p.State == tlsnet.Up {
 			up = append(up, p.Node)
 		}

@@ -88,7 +88,7 @@ func (b *backups) with(
 	job, err := backup.Open(ctx, backup.Options{
 		Store: b.n.store, Catalog: b.n.catalog, Target: at, Passphrase: t.Passphrase, Program: Version(), Tell: tell,
 		Logger: b.n.log, Mailboxes: b.n.mailboxes, Calendars: b.n.calendars,
-		Scratch: b.openScratch, ScratchFull: b.n.room.isTight,
+		Scratch: b.openScratch, ScratchFull: b.n.room.IsTight,
 		Holder: repo.Holder{ID: b.n.dir.node[:], Purpose: "node " + b.n.dir.node.Short()},
 		Cache: func(id string) (kv.Store, error) {
 			var err error

@@ -30,8 +30,8 @@ import (
 func (n *node) shareBlocks(context.Context) (err error) {
 	n.keeper = rebalance.NewKeeper(n.blocks)
 	server := remote.NewServer(n.keeper, remote.Options{PutBytes: n.budget.remotePuts, ReadBytes: n.budget.remoteReads})
-	n.rpc.methods.Handle(server.Handlers())
-	n.rpc.methods.HandleStreams(server.Streams())
+	n.rpc.Methods.Handle(server.Handlers())
+	n.rpc.Methods.HandleStreams(server.Streams())
 	n.remote = remote.NewClient(n.rpc, n.rpc)
 	n.run("rumours of bad copies", n.rumours.run)
 	pace, err := newPace(n.c)
@@ -61,25 +61,25 @@ func (n *node) shareBlocks(context.Context) (err error) {
 
 // buildStore puts the object store together, and lets other nodes ask it.
 func (n *node) buildStore(context.Context) error {
-	n.rpc.methods.Handle(n.clocks.handlers())
-	n.run("clocks of other nodes", n.clocks.run)
+	n.rpc.Methods.Handle(n.clocks.Handlers())
+	n.run("clocks of other nodes", n.clocks.Run)
 	teller := webhook.New(webhook.Options{Region: n.c.Region, HostID: n.dir.node.Short()})
 	n.later(func() error { teller.Close(); return nil })
 	n.replicas = replica.New(replica.Options{
 		Proposer: replica.Guard(n.groups, n.quorum), State: n.meta, Catalog: n.catalog, Self: n.dir.node, Caller: n.rpc,
 		Router: n.members, Holds: n.groups.Has, Changes: n.changes, Quorum: n.quorum,
 	})
-	n.rpc.methods.Handle(n.replicas.Handlers())
+	n.rpc.Methods.Handle(n.replicas.Handlers())
 	n.run("states kept for other nodes", n.replicas.Run)
 	n.store = store.New(store.Options{
 		Replicas: n.replicas, Blocks: n.shared, Local: n.keeper, Catalog: n.catalog, Logger: n.log,
 		Layouts: layouts{n}, Leads: n.leads,
-		Full: n.shortages.refuse, Short: n.isShort, LockClock: n.clocks.now, Ring: n.ring, Teller: teller,
+		Full: n.shortages.RefusesWrites, Short: n.isShort, LockClock: n.clocks.Now, Ring: n.ring, Teller: teller,
 		Settings: store.Settings{BodyMemory: n.budget.bodies, GarbageGrace: n.c.GCGrace, ReadMemory: n.budget.readAhead},
 	})
 	n.passwords = password.NewHasher(n.budget.passwords)
 	n.people = people.New(people.Options{
-		Store: n.store, Catalog: n.catalog, Passwords: n.passwords, Now: n.clocks.agreed, Gateway: n.c.Gateway,
+		Store: n.store, Catalog: n.catalog, Passwords: n.passwords, Now: n.clocks.NowOrLocal, Gateway: n.c.Gateway,
 		LoginFailed: n.failedLoginEvents(), HostedAddresses: mta.HostedAddresses,
 	})
 	n.sites = site.New(site.Options{
@@ -87,7 +87,7 @@ func (n *node) buildStore(context.Context) error {
 		Names: n.hostnames(), LookupTXT: resolver.Resolver{Server: n.c.MailResolver}.LookupTXT,
 	})
 	n.files = files.New(files.Options{
-		Store: n.store, People: n.people, Passwords: n.passwords, Now: n.clocks.agreed,
+		Store: n.store, People: n.people, Passwords: n.passwords, Now: n.clocks.NowOrLocal,
 		Spool: spool.New(n.c.DataDir, n.budget.documents/8, files.SpoolBytes),
 	})
 	n.openMailboxes()
@@ -127,7 +127,7 @@ func (n *node) leads(g id.Group) bool {
 
 // startRepair compares this node's blocks with what the index names from now on.
 func (n *node) startRepair(context.Context) error {
-	n.rpc.methods.Handle(repair.NewServer(n.meta, n.groups).Handlers())
+	n.rpc.Methods.Handle(repair.NewServer(n.meta, n.groups).Handlers())
 	var lost seldom
 	if n.dir.copied {
 		if err := repair.Distrust(n.meta); err != nil {
@@ -163,9 +163,9 @@ func (n *node) startRepair(context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.rpc.methods.Handle(r.Handlers())
-	n.rpc.methods.Handle(n.statusHandlers())
-	n.rpc.methods.Handle(n.overviewHandlers())
+	n.rpc.Methods.Handle(r.Handlers())
+	n.rpc.Methods.Handle(n.statusHandlers())
+	n.rpc.Methods.Handle(n.overviewHandlers())
 	n.repair.Store(r)
 	n.run("proofs for the catalog", (&proving{n: n}).run)
 	return nil

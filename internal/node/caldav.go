@@ -16,7 +16,7 @@ import (
 func (n *node) openPush(internet *outbound.Network) {
 	n.push = push.New(push.Options{
 		Store: n.store, Catalog: n.catalog, People: n.people, MayRead: n.calendars.MayRead, Web: internet.Web(),
-		Contact: "https://" + cmp.Or(n.c.ConsoleDomain, n.c.DAVDomain, n.c.MailHost), Now: n.clocks.agreed, Logger: n.log,
+		Contact: "https://" + cmp.Or(n.c.ConsoleDomain, n.c.DAVDomain, n.c.MailHost), Now: n.clocks.NowOrLocal, Logger: n.log,
 	})
 }
 

@@ -14,7 +14,7 @@ func (n *node) openCalendars(internet *outbound.Network) {
 	n.calendars = calendar.New(calendar.Options{
 		Store: n.store, Catalog: n.catalog, People: n.people, MTA: n.mta, Fetch: internet.Fetch, Language: console.Language,
 		ParseMemory: n.budget.calendars,
-		Now:         n.clocks.agreed, Logger: n.log, Changed: func(_, collection string) { n.push.Changed(collection) },
+		Now:         n.clocks.NowOrLocal, Logger: n.log, Changed: func(_, collection string) { n.push.Changed(collection) },
 	})
 	n.openPush(internet)
 }

@@ -21,7 +21,7 @@ import (
 // openCertificates makes what has the certificates of sites and other programs. A node that does not speak TLS with
 // visitors orders none, and only tells how they are.
 func (n *node) openCertificates() error {
-	o := certificates.Options{Catalog: n.catalog, Serves: n.hasName, Own: n.cert.present, Now: n.clocks.now}
+	o := certificates.Options{Catalog: n.catalog, Serves: n.hasName, Own: n.cert.present, Now: n.clocks.Now}
 	if n.c.WebTLSListen == config.Off {
 		n.certificates = certificates.New(o)
 		return nil

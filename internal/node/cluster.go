@@ -14,6 +14,7 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/discovery"
 	"grange/internal/cluster/layout"
 	"grange/internal/cluster/membership"
 	"grange/internal/lib/id"
@@ -49,7 +50,7 @@ func (c clusterAPI) decided(ctx context.Context) (*membership.State, error) {
 func (c clusterAPI) Nodes(context.Context) ([]admin.NodeInfo, error) {
 	s := c.n.members.State()
 	stats := map[id.Node]tlsnet.PeerStats{}
-	for _, p := range c.n.rpc.stats() {
+	for _, p := range c.n.rpc.Stats() {
 		stats[p.Node] = p
 	}
 	leaders := c.n.leaders()
@@ -126,14 +127,14 @@ func (c clusterAPI) Invite(ctx context.Context, o admin.InviteOptions) (admin.In
 		return admin.Invitation{}, err
 	}
 	t, err := membership.Invite(ctx, c.n.catalog, c.n.dir.node, membership.InviteOptions{
-		Addresses: c.n.meet.invitable(), ValidFor: o.ValidFor, Accepts: o.Accept,
+		Addresses: c.n.meet.InviteAddresses(), ValidFor: o.ValidFor, Accepts: o.Accept,
 	})
 	if err != nil {
 		return admin.Invitation{}, err
 	}
 	return admin.Invitation{
 		Token: t.String(), Expires: t.Expires, Addresses: t.Addresses,
-		Warnings: inviteWarnings(c.n.meet.book.Own().Addresses, c.n.meet.port()),
+		Warnings: discovery.InviteWarnings(c.n.meet.Book().Own().Addresses, c.n.meet.Port()),
 	}, nil
 }
 
@@ -478,7 +479,7 @@ func (c clusterAPI) Forget(ctx context.Context, name string) error {
 func (c clusterAPI) Links(context.Context) ([]admin.Link, error) {
 	s := c.n.members.State()
 	stats := map[id.Node]tlsnet.PeerStats{}
-	for _, p := range c.n.rpc.stats() {
+	for _, p := range c.n.rpc.Stats() {
 		stats[p.Node] = p
 	}
 	links := []admin.Link{}

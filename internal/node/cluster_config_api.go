@@ -41,7 +41,7 @@ func invalidRequest(format string, args ...any) error {
 // startConfigCopy follows the cluster-wide settings, and lets other nodes ask about them.
 func (n *node) startConfigCopy(context.Context) error {
 	c := configAPI{n}
-	n.rpc.methods.Handle(map[string]transport.Handler{
+	n.rpc.Methods.Handle(map[string]transport.Handler{
 		methodConfig: func(ctx context.Context, _ id.Node, _ []byte) ([]byte, error) { return json.Marshal(c.own(ctx)) },
 		methodRestart: func(ctx context.Context, _ id.Node, _ []byte) ([]byte, error) {
 			if err := n.restartIfPossible(ctx); err != nil {

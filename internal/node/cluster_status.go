@@ -14,7 +14,6 @@ import (
 	"grange/internal/cluster/repair"
 	"grange/internal/lib/id"
 	"grange/internal/raft/transport"
-	tlsnet "grange/internal/raft/transport/tls"
 )
 
 const (
@@ -368,12 +367,4 @@ func comparing(r repair.Report) string {
 		return "copies may be bad"
 	}
 	return r.Reason
-}
-
-// stats are the links to all members.
-func (r *rpc) stats() []tlsnet.PeerStats {
-	if n := r.node.Load(); n != nil {
-		return n.Stats()
-	}
-	return nil
 }

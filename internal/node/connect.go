@@ -9,17 +9,12 @@ import (
 	"net"
 	"strconv"
 	"syscall"
-	"time"
 
 	"grange/internal/admin"
-	"grange/internal/lib/id"
 	"grange/internal/raft/address"
 	"grange/internal/raft/transport/lan"
 	tlsnet "grange/internal/raft/transport/tls"
 )
-
-// connectWait is how long a member that was found may take until it is connected, both ways.
-const connectWait = 5 * time.Second
 
 // Connect implements admin.Cluster.
 func (c clusterAPI) Connect(ctx context.Context, text string) (admin.Connection, error) {
@@ -33,7 +28,7 @@ func (c clusterAPI) Connect(ctx context.Context, text string) (admin.Connection,
 			Message: fmt.Sprintf("%q is no address: write a host, or host:port", text),
 		}
 	}
-	t := c.n.rpc.node.Load()
+	t := c.n.rpc.Direct()
 	who, err := t.Identify(ctx, at)
 	if err != nil {
 		return admin.Connection{}, &admin.Error{
@@ -41,10 +36,10 @@ func (c clusterAPI) Connect(ctx context.Context, text string) (admin.Connection,
 			Message: "no member is at " + at + ": " + whyNobody(err),
 		}
 	}
-	c.n.meet.book.Reached(who, at)
-	c.n.rpc.awaitUp(ctx, who)
+	c.n.meet.Book().Reached(who, at)
+	c.n.rpc.AwaitUp(ctx, who)
 	found := admin.Connection{Node: who.String(), Address: at, Reached: 1, Nodes: 1}
-	for _, s := range c.n.rpc.stats() {
+	for _, s := range c.n.rpc.Stats() {
 		found.Nodes++
 		if s.State == tlsnet.Up {
 			found.Reached++
@@ -55,21 +50,6 @@ func (c clusterAPI) Connect(ctx context.Context, text string) (admin.Connection,
 		}
 	}
 	return found, nil
-}
-
-// awaitUp waits a little until a node is connected.
-func (r *rpc) awaitUp(ctx context.Context, who id.Node) {
-	ctx, cancel := context.WithTimeout(ctx, connectWait)
-	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for !r.Up(who) {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-	}
 }
 
 // whyNobody says what is at an address instead of a member, and what to look at.

@@ -83,7 +83,7 @@ func (n *node) awaited(ctx context.Context) map[id.Node]bool {
 
 // pastFindings tell that this node's disk is an old copy, or may be one.
 func (n *node) pastFindings(time.Time) (all []admin.Finding) {
-	if count := len(n.rolledBack.list()); count > 0 {
+	if count := len(n.rolledBack.List()); count > 0 {
 		all = append(all, admin.Found(admin.Degraded, "rolled-back", count))
 	}
 	if n.quorum.AllReads() {

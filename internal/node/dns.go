@@ -32,7 +32,7 @@ func (n *node) openDNS(ctx context.Context) error {
 		AtProvider: n.providers.Covers,
 		Leads:      func() bool { return n.leads(id.SystemGroup) },
 		Network:    dnszone.Network{Resolver: resolver.Resolver{Server: n.c.MailResolver}},
-		Now:        n.clocks.agreed, Logger: n.log,
+		Now:        n.clocks.NowOrLocal, Logger: n.log,
 	})
 	if err := n.dns.Refresh(); err != nil { // the other services work without it
 		n.log.LogAttrs(ctx, slog.LevelError, "the DNS zones cannot be read", slog.Any("error", err))

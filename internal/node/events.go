@@ -85,13 +85,13 @@ func (n *node) groupEvents() raftgroup.Events {
 				n.catalog.Applied() // there is nothing to read until the next replica has it
 			}
 			n.changes.Wake(g, nil, true) // who watches has to ask another node from now on
-			n.rolledBack.gone(g)
+			n.rolledBack.Remove(g)
 			n.members.Again()
 		},
 		RolledBack: func(g id.Group, r id.Replica, why string) {
 			n.tell(troubleRolledBack, "the disk of this node went back in time: its replica of a group is replaced by a new one",
 				slog.Uint64("group", uint64(g)), slog.Uint64("replica", uint64(r)), slog.String("reason", why))
-			n.rolledBack.add(g, r)
+			n.rolledBack.Add(g, r)
 		},
 		Quarantined: func(g id.Group, err error) {
 			n.changes.Wake(g, nil, true)
@@ -114,7 +114,7 @@ func (n *node) groupEvents() raftgroup.Events {
 		},
 		Committed: func(bytes int, sync bool, took time.Duration) {
 			n.metrics.committed.Add(float64(bytes))
-			n.room.wrote(bytes)
+			n.room.Wrote(bytes)
 			if sync {
 				n.metrics.commits.Observe(took.Seconds())
 				n.syncs.took(took)

@@ -9,6 +9,7 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/cluster/block/disk"
+	"grange/internal/cluster/diskspace"
 	"grange/internal/lib/phrase"
 	"grange/internal/lib/worker"
 	"grange/internal/raft/raftgroup"
@@ -20,8 +21,8 @@ func (n *node) findings(now time.Time) (all []admin.Finding) {
 	for _, source := range []func(time.Time) []admin.Finding{
 		n.metaFindings, n.diskFindings, n.roomFindings, n.groupFindings, n.pastFindings, n.workerFindings, n.cert.findings,
 		n.configCopy.findings, n.listenerFindings,
-		n.clocks.findings, n.lineFindings, n.placeFindings, n.mailFindings,
-		n.refusals.findings, n.troubles.findings, n.meet.findings, n.keyFindings, n.keyWatch.findings,
+		n.clockFindings, n.lineFindings, n.placeFindings, n.mailFindings,
+		n.refusals.findings, n.troubles.findings, n.inboundFindings, n.keyFindings, n.keyWatch.findings,
 		n.alertFindings, n.panicFindings, n.reach.findings, n.dnsZoneFindings,
 		n.dnsProviderFindings, n.portMappingFindings,
 	} {
@@ -59,18 +60,18 @@ func (n *node) diskFindings(time.Time) (all []admin.Finding) {
 
 // roomFindings tell which disks are so full that they take no more content, and how to make room.
 func (n *node) roomFindings(time.Time) (all []admin.Finding) {
-	switch n.room.shortage() {
-	case roomy:
-	case full:
+	switch n.room.Level() {
+	case diskspace.Enough:
+	case diskspace.Full:
 		all = append(all, admin.Found(admin.Degraded, "disk-full.data", n.dir.path).About(n.dir.path).Advise("do.add-disk"))
-	case halted, deaf:
+	case diskspace.Halted, diskspace.Deaf:
 		all = append(all, admin.Found(admin.Degraded, "disk-full.halted", n.dir.path).About(n.dir.path).
-			Advise("do.free", phrase.Bytes(n.room.wanted())))
+			Advise("do.free", phrase.Bytes(n.room.Wanted())))
 	}
 	for _, d := range n.blocks.Stats() {
 		subject, said := d.Disk.Path, false
-		if fileSystemOf(d.Disk.Path) == fileSystemOf(n.dir.path) { // one disk is one trouble
-			subject, said = n.dir.path, n.room.isFull()
+		if diskspace.FileSystemOf(d.Disk.Path) == diskspace.FileSystemOf(n.dir.path) { // one disk is one trouble
+			subject, said = n.dir.path, n.room.IsFull()
 		}
 		if d.State == disk.StateFull && !said {
 			all = append(all, admin.Found(admin.Degraded, "disk-full", d.Disk.Path).About(subject).Advise("do.add-disk"))
@@ -125,7 +126,7 @@ const (
 
 // lineFindings tell of lines that lose much.
 func (n *node) lineFindings(time.Time) (all []admin.Finding) {
-	for _, p := range n.rpc.stats() {
+	for _, p := range n.rpc.Stats() {
 		if p.Segments < lossSegments {
 			continue
 		}

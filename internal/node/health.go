@@ -120,7 +120,7 @@ func (n *node) ready() (served, written error) {
 		err := fmt.Errorf("the node is overloaded: it has not looked after itself for %s", admin.Span(age))
 		return err, err
 	}
-	if n.shortages.refuse() || n.shortages.contentFull() {
+	if n.shortages.RefusesWrites() || n.shortages.ContentFull() {
 		return nil, errFull
 	}
 	return nil, nil

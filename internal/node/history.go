@@ -75,7 +75,7 @@ func (n *node) reading() timeseries.Reading {
 }
 
 func (n *node) saveHistory() error {
-	if n.room.isFull() {
+	if n.room.IsFull() {
 		return nil // the last room is for deletions
 	}
 	raw, err := n.history.Encode(timeseries.Spans...)

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/diskspace"
 	"grange/internal/cluster/membership"
 	"grange/internal/identity/people"
 	"grange/internal/lib/id"
@@ -84,7 +85,7 @@ func (n *node) placeForKeys() (string, error) {
 	if path == "" {
 		path = filepath.Join(n.o.Loaded.KeyDir(), KeyFileName)
 	}
-	parent := existing(filepath.Dir(path))
+	parent := diskspace.NearestExisting(filepath.Dir(path))
 	if err := unix.Access(parent, unix.W_OK); err != nil {
 		return "", fmt.Errorf("write into %s: %w", parent, err)
 	}

@@ -50,7 +50,7 @@ func (n *node) mayLead() error {
 	switch {
 	case n.state.Load() != nil:
 		return fmt.Errorf("%w: it is starting or stopping", errNoLeader)
-	case n.room.isFull():
+	case n.room.IsFull():
 		return fmt.Errorf("%w: its disk is full", errNoLeader)
 	case n.syncs.slow():
 		return fmt.Errorf("%w: its disk is slow", errNoLeader)

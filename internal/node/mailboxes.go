@@ -22,10 +22,10 @@ const spoolBytes = 2 << 30
 // openMailboxes makes what all frontends of mail share. It costs nothing until a mailbox is used.
 func (n *node) openMailboxes() {
 	n.spool = spool.New(n.c.DataDir, n.budget.documents/2, spoolBytes)
-	n.junk = junk.New(n.store, n.clocks.agreed)
+	n.junk = junk.New(n.store, n.clocks.NowOrLocal)
 	n.mailboxes = mailbox.New(mailbox.Options{
 		NameOf: func(ctx context.Context, address string) (string, error) { return n.mta.NameOf(ctx, address) },
-		Store:  n.store, People: n.people, CacheBytes: n.budget.pages, Now: n.clocks.agreed, Logger: n.log,
+		Store:  n.store, People: n.people, CacheBytes: n.budget.pages, Now: n.clocks.NowOrLocal, Logger: n.log,
 		Judged: n.junk.Judged,
 	})
 	n.later(func() error {
@@ -44,7 +44,7 @@ func (n *node) mailboxTask() worker.Spec {
 // forAllNodes is a step that only the leader of the catalog takes, and only while a majority of the clocks is known.
 func (n *node) forAllNodes(do func(context.Context) error) func(context.Context) (worker.Progress, error) {
 	return func(ctx context.Context) (worker.Progress, error) {
-		if !n.leads(id.SystemGroup) || n.clocks.now().IsZero() {
+		if !n.leads(id.SystemGroup) || n.clocks.Now().IsZero() {
 			return worker.Progress{Idle: true}, nil
 		}
 		return worker.Progress{Idle: true}, do(ctx)
@@ -64,7 +64,7 @@ func (n *node) junkTask() worker.Spec {
 func (n *node) openWebmail(internet *outbound.Network) {
 	size := int64(n.c.MailMessageSize)
 	importer := migrate.New(migrate.Options{
-		Spool: n.spool, MessageBytes: size, Now: n.clocks.agreed, Dial: internet.DialHost,
+		Spool: n.spool, MessageBytes: size, Now: n.clocks.NowOrLocal, Dial: internet.DialHost,
 		Secure: func(c net.Conn, host string) net.Conn {
 			return tls.Client(c, &tls.Config{MinVersion: tls.VersionTLS12, ServerName: host})
 		},

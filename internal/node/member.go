@@ -8,19 +8,20 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"grange/internal/store"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/clock"
+	"grange/internal/cluster/diskspace"
 	"grange/internal/cluster/index"
 	"grange/internal/cluster/layout"
 	"grange/internal/cluster/membership"
+	"grange/internal/cluster/recovery"
 	"grange/internal/cluster/replica"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
@@ -58,10 +59,10 @@ func (n *node) joinCluster(ctx context.Context) error {
 	}
 	n.log.LogAttrs(ctx, slog.LevelInfo, "joining a cluster", slog.Any("through", token.Addresses),
 		slog.String("node", n.dir.node.String()),
-		slog.String("address", *n.rpc.address.Load()))
+		slog.String("address", n.endpoint.Address()))
 	_, noPlace := n.placeForKeys()
 	w, err := n.askToJoin(ctx, token, membership.Applicant{
-		Name: n.proposedName(), Address: *n.rpc.address.Load(), Role: membership.ProposedRole(n.configuredRole()),
+		Name: n.proposedName(), Address: n.endpoint.Address(), Role: membership.ProposedRole(n.configuredRole()),
 		Program: Version(),
 		Format:  format.Current,
 		Waits:   true, Settings: n.sharedSettings(), WantsKeys: n.ring == nil && noPlace == nil,
@@ -126,12 +127,17 @@ func (n *node) configuredRole() layout.Role {
 // startGroups runs the host of the groups, with the system group.
 func (n *node) startGroups(ctx context.Context) error {
 	n.members = membership.NewDirectory(n.dir.node, func() catalog.View { return n.catalog.View() }, n.dir.identity.Peers)
-	n.shortages, n.rolledBack = newShortages(n), newRolledBack(n)
-	n.clocks = newClocks(n)
+	n.shortages = diskspace.NewCluster(diskspace.ClusterOptions{
+		Self: n.dir.node, Local: n.room, Members: n.members, Network: n.rpc, BlocksFull: n.takesNoContent, Logger: n.log,
+		Groups: func() *raftgroup.Host { return n.groups },
+	})
+	n.clocks = clock.New(clock.Options{
+		Self: n.dir.node, Members: n.members, Caller: n.rpc, Local: store.HeldBack(time.Now, time.Now),
+	})
 	n.groups = raftgroup.NewHost(raftgroup.Options{
-		Clock: n.clocks.written, Admits: n.admits,
+		Clock: n.clocks.CommandTime, Admits: n.admits,
 		Store: n.meta, Node: n.dir.node, Transport: n.rpc, Router: n.members, Caller: n.rpc, StreamCaller: n.rpc,
-		HasRoom: n.room.has, Shortage: n.shortages,
+		HasRoom: n.room.HasSpace, Shortage: n.shortages,
 		Reads:  map[string]raftgroup.ReadMode{"index": raftgroup.ReadIndex, "lease": raftgroup.ReadLease}[n.c.Reads],
 		Logger: n.log, Events: n.groupEvents(), Core: core.Config{Copied: n.dir.copied},
 	})
@@ -139,19 +145,27 @@ func (n *node) startGroups(ctx context.Context) error {
 	if n.ring != nil {
 		n.catalog.SetSecrets(n.ring)
 	}
+	n.rolledBack = recovery.NewRollbacks(recovery.RollbackOptions{
+		Self: n.dir.node, Catalog: n.catalog, Members: n.members, Caller: n.rpc, Logger: n.log,
+		SystemReplica: n.dir.systemReplica, Rejoined: n.dir.joined,
+	})
+	n.recovery = recovery.NewCoordinator(recovery.Options{
+		Self: n.dir.node, Store: n.meta, Groups: n.groups, Catalog: n.catalog, Members: n.members, Network: n.rpc,
+		Freshness: n.upToDate, Restart: n.restartSoon, Logger: n.log,
+	})
 	if err := n.openSystemGroup(); err != nil {
 		return err
 	}
-	n.rpc.methods.Handle(n.shortages.handlers())
+	n.rpc.Methods.Handle(n.shortages.Handlers())
 	var groupsEnded context.CancelFunc
 	n.linked, groupsEnded = context.WithCancel(context.WithoutCancel(ctx))
 	n.run("consensus groups", func(ctx context.Context) error {
 		defer groupsEnded()
 		return n.groups.Run(ctx)
 	})
-	n.run("how old this node's state is", n.upToDate.run)
+	n.run("how old this node's state is", func(ctx context.Context) error { return n.upToDate.Run(ctx, n.groups) })
 	n.run("majority of the groups", n.watchQuorum)
-	n.run("full disks", n.shortages.run)
+	n.run("full disks", n.shortages.Run)
 	known, ok := n.dir.cluster()
 	if !ok {
 		return nil
@@ -196,7 +210,7 @@ func (n *node) enterCluster(ctx context.Context) (err error) {
 	if err := n.openStored(); err != nil {
 		return err
 	}
-	n.run("recovery of the catalog", n.finishRecovery)
+	n.run("recovery of the catalog", n.recovery.Finish)
 	n.run("trust in the data directory", n.trustDirectory)
 	n.members.Watch(n.openGroups)
 	n.members.Watch(n.keepFormat)
@@ -208,14 +222,14 @@ func (n *node) enterCluster(ctx context.Context) (err error) {
 	n.driver.Store(driver)
 	n.run("membership of the groups", driver.Run)
 	n.run("own entry in the catalog", n.describeSelf)
-	n.run("addresses of the nodes", n.meet.run)
+	n.run("addresses of the nodes", n.meet.Run)
 	return nil
 }
 
 // makeCluster makes a cluster of this node alone, or meets the one that was made at a start that did not come to its
 // end.
 func (n *node) makeCluster(ctx context.Context) (err error) {
-	first := catalog.Node{ID: n.dir.node, Zone: n.c.Zone, Address: *n.rpc.address.Load(), Version: Version()}
+	first := catalog.Node{ID: n.dir.node, Zone: n.c.Zone, Address: n.endpoint.Address(), Version: Version()}
 	if n.cluster, err = n.catalog.Init(ctx, catalog.InitOptions{First: first}); err != nil {
 		return err
 	}
@@ -235,11 +249,11 @@ func (n *node) awaitIntroduction(ctx context.Context) {
 	if err := n.members.Refresh(); err != nil {
 		n.log.LogAttrs(ctx, slog.LevelDebug, "the stored catalog cannot be read yet", slog.Any("error", err))
 	}
-	n.run("replicas whose disk went back in time", n.rolledBack.run)
+	n.run("replicas whose disk went back in time", n.rolledBack.Run)
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for end := time.Now().Add(introductionMax); time.Now().Before(end); {
-		_, leaving := n.rolledBack.list()[id.SystemGroup]
+		_, leaving := n.rolledBack.List()[id.SystemGroup]
 		s, err := n.groups.Status(ctx, id.SystemGroup)
 		switch {
 		case leaving:
@@ -324,7 +338,7 @@ func (n *node) openGroups(s *membership.State) {
 		err := n.openGroup(g)
 		if g.ID == id.SystemGroup && errors.Is(err, core.ErrRemoved) {
 			// the others went on without this node, and may take it back
-			n.rolledBack.add(g.ID, max(n.dir.systemReplica(), replicaHere))
+			n.rolledBack.Add(g.ID, max(n.dir.systemReplica(), replicaHere))
 		}
 		if err != nil && !errors.Is(err, raftgroup.ErrLeaving) && !errors.Is(err, core.ErrRemoved) {
 			n.cannotOpen(g.ID, err)
@@ -362,7 +376,7 @@ func (n *node) openGroup(g catalog.Group) error {
 	if g.ID == id.SystemGroup { // its old replica was rolled back, and is gone
 		err := n.openSystemGroup()
 		if err == nil {
-			n.rolledBack.gone(g.ID)
+			n.rolledBack.Remove(g.ID)
 		}
 		return err
 	}
@@ -385,37 +399,9 @@ func (n *node) diskCapacity() (total int64) {
 		dirs = []config.BlockDir{{Path: n.dir.path}}
 	}
 	for _, d := range dirs {
-		total += cmp.Or(int64(d.Capacity), fileSystemSize(d.Path))
+		total += cmp.Or(int64(d.Capacity), diskspace.FileSystemSize(d.Path))
 	}
 	return total
-}
-
-// fileSystemSize is the size of the file system that holds path, or is going to.
-func fileSystemSize(path string) int64 {
-	var s unix.Statfs_t
-	if unix.Statfs(existing(path), &s) != nil {
-		return 0
-	}
-	return int64(s.Blocks * uint64(s.Bsize)) // whose type is another one on each machine
-}
-
-// fileSystemOf names the file system that holds path, or is going to.
-func fileSystemOf(path string) uint64 {
-	var s unix.Stat_t
-	if unix.Stat(existing(path), &s) != nil {
-		return 0
-	}
-	return s.Dev
-}
-
-// existing is the path, or the nearest directory above it that is there.
-func existing(path string) string {
-	for {
-		if _, err := os.Stat(path); err == nil || filepath.Dir(path) == path {
-			return path
-		}
-		path = filepath.Dir(path)
-	}
 }
 
 // describeSelf corrects what the catalog knows of this node, as soon as the cluster can decide, and whenever the node
@@ -430,7 +416,7 @@ func (n *node) describeSelf(ctx context.Context) error {
 			select {
 			case <-ctx.Done():
 				return nil
-			case <-n.rpc.news:
+			case <-n.endpoint.Changed():
 				continue
 			}
 		}
@@ -453,7 +439,7 @@ func (n *node) updateSelf(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	address := n.rpc.address.Load()
+	address := new(n.endpoint.Address())
 	if known.Address != *address || known.Version != Version() || known.Format != format.Current {
 		err := n.catalog.UpdateNode(ctx, n.dir.node, catalog.NodeUpdate{
 			Address: address, Version: new(Version()), Format: new(format.Current),

@@ -64,7 +64,7 @@ func (n *node) membersS3() console.S3 {
 // tidyThings ends what members have deleted or shared for a time. The leader of the catalog does it, and only while a
 // majority of the clocks is known.
 func (n *node) tidyThings(ctx context.Context) (worker.Progress, error) {
-	now := n.clocks.now()
+	now := n.clocks.Now()
 	if !n.leads(id.SystemGroup) || now.IsZero() {
 		return worker.Progress{Idle: true}, nil
 	}

@@ -12,13 +12,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/dustin/go-humanize"
 
-	"grange/internal/lib/ballast"
+	"grange/internal/cluster/diskspace"
+	"grange/internal/cluster/recovery"
 	"grange/internal/lib/id"
 	"grange/internal/lib/kv"
 )
 
 const (
-	ballastName = "ballast"
 	// blocksToOpen is the room that the index of a block directory takes while it is opened.
 	blocksToOpen = 8 << 20
 	// openPatience is how long the metadata may take to open before it is looked whether the disk is full.
@@ -28,24 +28,23 @@ const (
 // openMeta opens the metadata, as soon as its disk has the room that this takes.
 func (n *node) openMeta(ctx context.Context) error {
 	path := n.dir.file(metaName)
-	touched := lastTouched(path)
+	touched := recovery.LastTouched(path)
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return &DirError{path, "cannot be made (" + err.Error() + ")", "check the disk and the rights of its directory"}
 	}
 	memTable := n.budget.memTable
 	if u, err := vfs.Default.GetDiskUsage(path); err == nil {
-		memTable = memTableFor(memTable, u.TotalBytes)
+		memTable = diskspace.MemTableFor(memTable, u.TotalBytes)
 	}
 	if err := closeDir(path); err != nil {
 		return err
 	}
-	n.room = newRoom(path, int64(n.c.ReserveSpace), memTable, n.log)
-	n.room.ballast = ballast.New(filepath.Join(path, ballastName), roomBallast*int64(memTable))
+	n.room = diskspace.NewMonitor(path, int64(n.c.ReserveSpace), memTable, n.log)
 	if err := n.awaitRoom(ctx, path, func() int64 { return metaToOpen(path) }); err != nil {
 		return err
 	}
 	db, err := n.openStore(ctx, path, kv.Options{
-		FS: n.room.fs(n.ended.Done()), CacheBytes: n.budget.metaCache, MemTableBytes: memTable,
+		FS: n.room.FS(n.ended.Done()), CacheBytes: n.budget.metaCache, MemTableBytes: memTable,
 		MustExist: n.dir.identity.Ready || n.dir.identity.Replica > 0, Logger: n.log, Events: n.metaEvents(),
 	})
 	if errors.Is(err, kv.ErrMissing) {
@@ -58,12 +57,13 @@ func (n *node) openMeta(ctx context.Context) error {
 		return fmt.Errorf("open the metadata in %s: %w", path, err)
 	}
 	n.meta = db
+	n.growth = diskspace.NewGrowth(n.meta, n.log)
 	n.later(n.meta.Close)
-	n.run("room for metadata", n.room.run)
+	n.run("room for metadata", n.room.Run)
 	if err := n.checkMeta(); err != nil {
 		return err
 	}
-	n.upToDate, err = newUpToDate(n, touched)
+	n.upToDate, err = recovery.NewFreshness(n.meta, touched)
 	return err
 }
 
@@ -87,8 +87,8 @@ func (n *node) openStore(ctx context.Context, path string, o kv.Options) (*kv.DB
 			n.state.Store(&errStarting)
 			return r.db, r.err
 		case <-look.C:
-			if n.room.shortage() >= halted {
-				n.waitForRoom(ctx, path, n.room.floor())
+			if n.room.Level() >= diskspace.Halted {
+				n.waitForRoom(ctx, path, n.room.Floor())
 			}
 		case <-ctx.Done():
 			n.later(func() error {
@@ -108,7 +108,7 @@ func (n *node) openStore(ctx context.Context, path string, o kv.Options) (*kv.DB
 
 // metaToOpen is about how much room it takes to open the metadata: its logs become tables.
 func metaToOpen(path string) int64 {
-	need := int64(memTableMin)
+	need := int64(diskspace.MinMemTable)
 	logs, err := filepath.Glob(filepath.Join(path, "*.log"))
 	if err != nil {
 		return need
@@ -124,7 +124,7 @@ func metaToOpen(path string) int64 {
 // awaitRoom waits until the disk of a directory has the room that it takes to open what is there. If something has
 // filled it to the last byte, the ballast is given up first.
 func (n *node) awaitRoom(ctx context.Context, path string, need func() int64) error {
-	tick := time.NewTicker(roomIdle)
+	tick := time.NewTicker(diskspace.IdleInterval)
 	defer tick.Stop()
 	for {
 		u, err := vfs.Default.GetDiskUsage(path)
@@ -136,7 +136,7 @@ func (n *node) awaitRoom(ctx context.Context, path string, need func() int64) er
 			n.state.Store(&errStarting)
 			return nil
 		}
-		if n.room.ballast.Whole() && n.room.ballast.GiveUp() {
+		if n.room.Ballast.Whole() && n.room.Ballast.GiveUp() {
 			continue
 		}
 		n.waitForRoom(ctx, path, missing)

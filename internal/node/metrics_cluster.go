@@ -71,7 +71,7 @@ func (c collector) collectCluster(out chan<- prometheus.Metric) {
 	set(descLayoutEpoch, float64(s.Cluster.Epoch))
 	layout := s.Layout()
 	set(descLayoutCopies, float64(layout.UsualCopies()))
-	for _, p := range c.n.rpc.stats() {
+	for _, p := range c.n.rpc.Stats() {
 		collectLink(set, p, s.Nodes[p.Node].Zone)
 	}
 	blocks := c.n.shared.Stats()

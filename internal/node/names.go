@@ -30,7 +30,7 @@ func (n *node) followNames(s *membership.State) {
 	n.names.plain.Store(&plain)
 	n.names.withID.Store(&withID)
 	if own, ok := s.Nodes[n.dir.node]; ok && own.Name == "" && s.Cluster.Format >= format.Two {
-		n.rpc.tellCatalog()
+		n.endpoint.MarkChanged()
 	}
 }
 

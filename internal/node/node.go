@@ -24,8 +24,13 @@ import (
 	"grange/internal/cluster/block/remote"
 	"grange/internal/cluster/block/replicated"
 	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/clock"
+	"grange/internal/cluster/discovery"
+	"grange/internal/cluster/diskspace"
 	"grange/internal/cluster/membership"
 	"grange/internal/cluster/rebalance"
+	"grange/internal/cluster/recovery"
+	"grange/internal/cluster/relay"
 	"grange/internal/cluster/repair"
 	"grange/internal/cluster/replica"
 	"grange/internal/console"
@@ -100,11 +105,13 @@ type node struct {
 	frontends  []*frontend  // of the services, in their order
 	adminAPI   adminAPI
 	meta       *kv.DB
-	room       *room
-	shortages  *shortages
+	room       *diskspace.Monitor
+	shortages  *diskspace.Cluster
 	syncs      syncPace
-	rpc        *rpc
-	meet       *meetings // nil until the cluster is known
+	rpc        *relay.Network
+	endpoint   *discovery.Endpoint
+	recovery   *recovery.Coordinator
+	meet       *discovery.Service // nil until the cluster is known
 	reach      reachability
 	names      nameBook
 	refusals   refusals
@@ -112,11 +119,11 @@ type node struct {
 	health     health
 	membership expulsionWatch
 	keyWatch   keyWatch
-	growth     growth
+	growth     *diskspace.Growth
 	alerts     *alert.Alerts
 	history    timeseries.Recorder
 	unopened   unopened
-	clocks     *clocks
+	clocks     *clock.Majority
 	members    *membership.Directory
 	groups     *raftgroup.Host
 	quorum     *quorum.Monitor
@@ -183,8 +190,8 @@ type node struct {
 	web          http.Handler // the sites; nil: they are off
 	certificates *certificates.Manager
 
-	rolledBack *rolledBack
-	upToDate   *upToDate
+	rolledBack *recovery.Rollbacks
+	upToDate   *recovery.Freshness
 	pace       func(ctx context.Context, bytes int) error // of what mends copies
 
 	parts *errgroup.Group // what runs until the services have stopped
@@ -217,7 +224,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	n.log = slog.New(namedLog{o.Logger.Handler(), &n.names})
 	defer panics.Observe(n.observePanic)()
 	n.objectsAPI, n.itemEvents = sync.OnceValue(n.newObjectsAPI), sync.OnceValue(n.k2vEvents)
-	n.health.n, n.membership.n, n.growth.n = n, n, n
+	n.health.n, n.membership.n = n, n
 	n.keyWatch.n = n
 	n.reach.n = n
 	n.backups = &backups{n: n, busy: make(chan struct{}, 1)}
@@ -357,7 +364,7 @@ func (n *node) openBlocks(ctx context.Context) (err error) {
 		return err
 	}
 	o := disk.Options{
-		FS: n.room.fs(n.ended.Done()), Node: n.dir.node, Cluster: n.cluster.ID, Expected: expected,
+		FS: n.room.FS(n.ended.Done()), Node: n.dir.node, Cluster: n.cluster.ID, Expected: expected,
 		ReserveBytes: int64(n.c.ReserveSpace), QueueBytes: n.budget.blockQueue,
 		Compression: disk.Compression(n.c.Compression),
 		Logger:      n.log, Events: n.diskEvents(),
@@ -375,8 +382,8 @@ func (n *node) openBlocks(ctx context.Context) (err error) {
 		if err := n.awaitRoom(ctx, d.Path, func() int64 { return blocksToOpen }); err != nil {
 			return err
 		}
-		if fileSystemOf(d.Path) == fileSystemOf(n.dir.path) {
-			o.Dirs[i].OthersBytes = roomReserve * n.room.memTable
+		if diskspace.FileSystemOf(d.Path) == diskspace.FileSystemOf(n.dir.path) {
+			o.Dirs[i].OthersBytes = n.room.DatabaseReserve()
 		}
 	}
 	if n.blocks, err = disk.Open(o); err != nil {
@@ -393,7 +400,7 @@ func (n *node) openBlocks(ctx context.Context) (err error) {
 
 // isShort tells that a disk keeps its last room.
 func (n *node) isShort() bool {
-	if n.room.isFull() {
+	if n.room.IsFull() {
 		return true
 	}
 	for _, d := range n.blocks.Stats() {
@@ -456,7 +463,9 @@ func (n *node) serve(ctx context.Context) error {
 	n.run("health", n.health.run)
 	n.run("encryption key file", n.keyWatch.run)
 	n.run("pace of the garbage collector", n.paceCollector)
-	n.run("growth of the content", n.growth.run)
+	n.run("growth of the content", func(ctx context.Context) error {
+		return n.growth.Run(ctx, n.storedHere)
+	})
 	n.run("history for the graphs", restartAfterPanic("graphs", n.keepHistory))
 	n.run("alerts", n.alerts.Run)
 	n.announce(ctx, r)
@@ -500,8 +509,8 @@ func (n *node) stopServing(ctx context.Context) error {
 	n.state.Store(&errStopping)
 	n.quit()
 	atMost := n.c.StopTimeout
-	if n.recovers() { // what is in flight waits for a majority that is lost
-		atMost = min(atMost, recoveryStop)
+	if recovery.Pending(n.meta) { // what is in flight waits for a majority that is lost
+		atMost = min(atMost, recovery.StopTimeout)
 	}
 	n.log.LogAttrs(ctx, slog.LevelInfo, "node is stopping", slog.Duration("at_most", atMost))
 	if err := handover.Notify(state); err != nil {

@@ -43,7 +43,7 @@ func (n *node) startPortMapping(context.Context) error {
 
 // portsToMap are the cluster's port and those of the public listeners, as far as they take IPv4 from other machines.
 func (n *node) portsToMap() []portmap.Port {
-	rpc := portmap.Port{Bound: boundAddress(n.rpc.listener), External: boundAddress(n.rpc.listener).Port()}
+	rpc := portmap.Port{Bound: boundAddress(n.endpoint.Listener), External: boundAddress(n.endpoint.Listener).Port()}
 	if _, text, err := net.SplitHostPort(n.c.RPCPublicAddr); err == nil {
 		if port, err := strconv.ParseUint(text, 10, 16); err == nil {
 			rpc.External = uint16(port)

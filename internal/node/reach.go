@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/discovery"
 	"grange/internal/cluster/reach"
 	"grange/internal/lib/handover"
 	"grange/internal/lib/id"
@@ -45,17 +46,17 @@ func (r *reachability) start(ctx context.Context) error {
 	r.scanAddresses(ctx)
 	offers := r.offers()
 	o := reach.Options{
-		Self: n.dir.node, Key: n.cluster.ID, Direct: n.rpc.node.Load(), Relayed: n.rpc,
+		Self: n.dir.node, Key: n.cluster.ID, Direct: n.rpc.Direct(), Relayed: n.rpc,
 		Members: r.members, Remembered: r.readReports(ctx),
 		Local: func() reach.Local { return r.local(offers) }, Changed: r.logChanges,
 	}
-	if !boundAddress(n.rpc.listener).Addr().IsLoopback() { // such a node has no peers on the internet
+	if !boundAddress(n.endpoint.Listener).Addr().IsLoopback() { // such a node has no peers on the internet
 		o.Dial = new(net.Dialer).DialContext
 	}
 	m := reach.New(o)
 	r.monitor.Store(m)
 	r.responder.Enable(o.Key, o.Self)
-	n.rpc.methods.Handle(m.Handlers())
+	n.rpc.Methods.Handle(m.Handlers())
 	n.metrics.registry.MustRegister(reachCollector{r})
 	if slices.ContainsFunc(offers, func(o reach.Offer) bool { return o.Service == "dns" }) {
 		ctx, cancel := context.WithTimeout(ctx, syncTimeout) // the first answers should have the other zones
@@ -77,7 +78,7 @@ func (r *reachability) connected(other id.Node) {
 func (r *reachability) local(offers []reach.Offer) reach.Local {
 	return reach.Local{
 		State: r.state(), Candidates: *r.candidates.Load(), Learns: len(r.n.c.PublicAddresses) == 0,
-		Dialled: r.n.meet.dialledAt(), Offers: offers,
+		Dialled: r.n.meet.DialledAt(), Offers: offers,
 	}
 }
 
@@ -107,9 +108,9 @@ func (r *reachability) members() (all []reach.Member) {
 		}
 		m := reach.Member{ID: node.ID, Zone: presentOrProposedZone(node), Connected: r.n.rpc.Up(node.ID)}
 		if m.Connected {
-			m.From = r.n.meet.sourceOf(node.ID)
+			m.From = r.n.meet.SourceOf(node.ID)
 		}
-		m.Addresses = numericHosts(r.n.meet.book.Addresses(node.ID))
+		m.Addresses = discovery.NumericHosts(r.n.meet.Book().Addresses(node.ID))
 		all = append(all, m)
 	}
 	return all
@@ -121,37 +122,6 @@ func presentOrProposedZone(n catalog.Node) string {
 		return n.Proposed.Zone
 	}
 	return n.Zone
-}
-
-// numericHosts returns the IP addresses among host:port pairs.
-func numericHosts(addresses []string) (all []netip.Addr) {
-	for _, text := range addresses {
-		if at, err := netip.ParseAddrPort(text); err == nil && !slices.Contains(all, at.Addr().Unmap()) {
-			all = append(all, at.Addr().Unmap())
-		}
-	}
-	return all
-}
-
-// sourceOf is the address from which a node's connections come.
-func (m *meetings) sourceOf(other id.Node) netip.Addr {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.mu.from[other].Unmap()
-}
-
-// dialledAt returns the IP addresses at which nodes of other zones connect to this one.
-func (m *meetings) dialledAt() []netip.Addr {
-	nodes := m.n.members.State().Nodes
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	var dialled []string
-	for other, seen := range m.mu.seen {
-		if nodes[other].Zone != nodes[m.n.dir.node].Zone {
-			dialled = append(dialled, seen.Dials)
-		}
-	}
-	return numericHosts(dialled)
 }
 
 // withdraw takes this node out of the answers of all name servers. If that moves clients elsewhere, it then waits for

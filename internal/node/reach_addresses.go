@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"grange/internal/cluster/discovery"
 	"grange/internal/cluster/reach"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
@@ -62,7 +63,7 @@ func (r *reachability) offers() (all []reach.Offer) {
 
 // watchAddresses follows this machine's addresses, and keeps the last reports on disk.
 func (r *reachability) watchAddresses(ctx context.Context) error {
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTicker(5 * time.Second)
 	defer tick.Stop()
 	saved := map[id.Node]reach.Report{}
 	for {
@@ -104,7 +105,7 @@ func (r *reachability) scanAddresses(ctx context.Context) {
 	if outer.IsValid() {
 		all = append(all, reach.Candidate{IP: outer, Source: reach.FromRouter})
 	}
-	for _, ip := range machineAddresses() {
+	for _, ip := range discovery.MachineAddresses() {
 		if r.listensAt(ip) && (ip.Is4() || err == nil && !slices.Contains(unstable, ip)) {
 			all = append(all, reach.Candidate{IP: ip, Source: reach.FromInterface})
 		}
@@ -114,7 +115,7 @@ func (r *reachability) scanAddresses(ctx context.Context) {
 // listensAt tells whether any listener of this node takes connections at an address of the machine.
 func (r *reachability) listensAt(ip netip.Addr) bool {
 	takes := func(bound netip.Addr) bool { return bound.IsUnspecified() || bound == ip }
-	return takes(boundAddress(r.n.rpc.listener).Addr()) ||
+	return takes(boundAddress(r.n.endpoint.Listener).Addr()) ||
 		slices.ContainsFunc(r.offers(), func(o reach.Offer) bool { return takes(o.Bound) })
 }
 
@@ -123,9 +124,9 @@ func (r *reachability) rpcAddresses(ctx context.Context) []netip.Addr {
 	text := r.n.c.RPCPublicAddr
 	host, _, err := net.SplitHostPort(text)
 	if err != nil || address.Of(text) != address.Named {
-		return numericHosts([]string{text})
+		return discovery.NumericHosts([]string{text})
 	}
-	if time.Since(r.resolved) < resolveEvery || boundAddress(r.n.rpc.listener).Addr().IsLoopback() {
+	if time.Since(r.resolved) < resolveEvery || boundAddress(r.n.endpoint.Listener).Addr().IsLoopback() {
 		return r.named
 	}
 	r.resolved = time.Now()
@@ -145,9 +146,9 @@ func (r *reachability) rpcAddresses(ctx context.Context) []netip.Addr {
 // They tell what is the cluster's own, and are never advised.
 func (n *node) memberAddresses(ctx context.Context) []netip.Addr {
 	all := n.reach.Snapshot().Known()
-	known := append(n.meet.book.Own().Addresses, n.c.RPCPublicAddr)
+	known := append(n.meet.Book().Own().Addresses, n.c.RPCPublicAddr)
 	for _, other := range n.members.State().Nodes {
-		known = append(known, n.meet.book.Addresses(other.ID)...)
+		known = append(known, n.meet.Book().Addresses(other.ID)...)
 	}
 	for _, a := range known {
 		host, _, err := net.SplitHostPort(a)

@@ -7,22 +7,24 @@ import (
 
 	"grange/internal/cluster/block/remote"
 	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/diskspace"
 	"grange/internal/cluster/index"
 	"grange/internal/cluster/reach"
+	"grange/internal/cluster/recovery"
 	"grange/internal/lib/id"
 )
 
 // deciders are the calls that only nodes may make which store blocks or vote; see cluster.State.Decides and "Who can
 // see and do what" in docs/operate/operate.md. A gateway needs none of them to serve its clients.
 var deciders = map[string]bool{
-	remote.MethodDelete: true, // its group's leader decides that
-	methodSurvey:        true,
-	methodPrepare:       true,
-	methodGo:            true,
-	methodWorkers:       true,
-	methodAlerts:        true,
-	methodRestart:       true,
-	methodShortage:      true,
+	remote.MethodDelete:      true, // its group's leader decides that
+	recovery.MethodSurvey:    true,
+	recovery.MethodPrepare:   true,
+	recovery.MethodGo:        true,
+	methodWorkers:            true,
+	methodAlerts:             true,
+	methodRestart:            true,
+	diskspace.MethodShortage: true,
 
 	reach.MethodRelayedHeartbeat: true, // a gateway could report for others
 }

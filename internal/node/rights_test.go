@@ -14,6 +14,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/catalog/catalogpb"
 	"grange/internal/cluster/reach"
+	"grange/internal/cluster/recovery"
 	"grange/internal/lib/id"
 	"grange/internal/raft/raftgroup/grouppb"
 	"grange/internal/raft/transport"
@@ -155,7 +156,7 @@ func TestAGatewayServesClientsAndChangesNothingOfTheCluster(t *testing.T) {
 	}}); err != nil {
 		t.Errorf("it tells where it is: %v", err)
 	}
-	for _, method := range []string{remote.MethodDelete, methodPrepare, methodGo, reach.MethodRelayedHeartbeat} {
+	for _, method := range []string{remote.MethodDelete, recovery.MethodPrepare, recovery.MethodGo, reach.MethodRelayedHeartbeat} {
 		if _, err := i.Call(t.Context(), i.to, method, nil); err == nil ||
 			!strings.Contains(err.Error(), "only nodes that store") {
 			t.Errorf("a modified gateway calls %s: got %v", method, err)

@@ -27,7 +27,7 @@ func (n *node) startRoutes(context.Context) error {
 		Zone:  func() string { return n.members.State().Nodes[n.dir.node].Zone },
 		Nodes: n.members.InZone, Net: n.rpc,
 		Listeners: func() []net.Addr {
-			all := []net.Addr{n.rpc.listener.Addr()}
+			all := []net.Addr{n.endpoint.Listener.Addr()}
 			for _, f := range n.frontends {
 				all = append(all, f.listener.Addr())
 			}
@@ -39,8 +39,8 @@ func (n *node) startRoutes(context.Context) error {
 			RequestsMax: n.budget.passed, Answered: n.routeAnswered(), Logger: n.log,
 		},
 	})
-	n.rpc.methods.HandleStreams(n.routes.streams())
-	n.rpc.methods.Handle(n.routes.calls())
+	n.rpc.Methods.HandleStreams(n.routes.streams())
+	n.rpc.Methods.Handle(n.routes.calls())
 	n.members.Watch(func(*membership.State) { n.readRoutes() })
 	context.AfterFunc(n.stopping, n.routes.Drain)
 	n.run("health of other programs", restartAfterPanic("route health check", n.routes.Run))

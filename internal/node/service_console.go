@@ -64,7 +64,7 @@ func (n *node) openConsole(context.Context) error {
 		Admin: &n.adminAPI, Quorum: n.quorum,
 		People: n.people, Hosts: n.hosts, Association: n.c.ConsoleName, URL: n.consoleURL(), Programs: n.programs(),
 		Browsers: browsers, Logger: n.log, RequestsMax: n.budget.requests, Events: n.consoleEvents(), Tracer: n.tracer,
-		Now: n.clocks.agreed, ContentHost: n.contentHost(), Files: n.files, Web: n.membersWeb(), S3: n.membersS3(),
+		Now: n.clocks.NowOrLocal, ContentHost: n.contentHost(), Files: n.files, Web: n.membersWeb(), S3: n.membersS3(),
 		Mail: n.webmail, Calendars: n.calendars, Affairs: n.affairs, Operations: n.operations, Devices: n.membersDevices(),
 	})
 	if err != nil {
@@ -72,7 +72,7 @@ func (n *node) openConsole(context.Context) error {
 	}
 	n.logins, err = oidc.New(oidc.Options{
 		People: n.people, Store: n.store, Catalog: n.catalog, Browsers: browsers, Issuer: n.consoleURL(), Logger: n.log,
-		RequestsMax: n.budget.requests, Events: n.loginEvents(), Now: n.clocks.agreed,
+		RequestsMax: n.budget.requests, Events: n.loginEvents(), Now: n.clocks.NowOrLocal,
 	})
 	if err != nil {
 		return err

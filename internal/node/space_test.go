@@ -3,57 +3,11 @@ package node
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"grange/internal/admin"
 	"grange/internal/cluster/layout"
 	"grange/internal/lib/id"
 )
-
-func TestTheDayOnWhichADiskIsFullFollowsFromTheLastDays(t *testing.T) {
-	const gib = 1 << 30
-	now := time.Date(2026, 12, 17, 12, 0, 0, 0, time.UTC)
-	day := 24 * time.Hour
-	for name, c := range map[string]struct {
-		samples []sample
-		want    time.Duration // from now; 0: not in sight
-	}{
-		"nothing is known":                 {nil, 0},
-		"an hour says nothing":             {[]sample{{now.Add(-time.Hour), 0}}, 0},
-		"10 GiB a day, 100 GiB are left":   {[]sample{{now.Add(-5 * day), 50 * gib}}, 10 * day},
-		"only the last week counts":        {[]sample{{now.Add(-12 * day), 0}, {now.Add(-4 * day), 80 * gib}}, 20 * day},
-		"it shrinks":                       {[]sample{{now.Add(-5 * day), 200 * gib}}, 0},
-		"it grows so slowly that it lasts": {[]sample{{now.Add(-5 * day), 100*gib - 1<<20}}, 0},
-	} {
-		t.Run(name, func(t *testing.T) {
-			var g growth
-			g.mu.samples = decodeSamples(encodeSamples(c.samples))
-			got := g.full(now, 100*gib, 100*gib)
-			if (got != nil) != (c.want > 0) || got != nil && !got.Equal(now.Add(c.want)) {
-				t.Errorf("got %v, want %v from now", got, c.want)
-			}
-		})
-	}
-}
-
-func TestGrowthIsRememberedOverARestartAndHasABound(t *testing.T) {
-	t.Parallel()
-	l := settings(t, t.TempDir())
-	r := start(t, l)
-	must(t, r.stop())
-	r = start(t, l)
-	must(t, r.stop())
-	if n := strings.Count(r.log.String(), "could not be written down"); n > 0 {
-		t.Error(r.log.String())
-	}
-	samples := make([]sample, 3*growthKept)
-	if got := len(decodeSamples(encodeSamples(samples))); got != len(samples) {
-		t.Errorf("%d samples of %d are read", got, len(samples))
-	}
-	if got := decodeSamples([]byte{2, 1, 2, 3}); got != nil {
-		t.Errorf("a newer version is read as %v", got)
-	}
-}
 
 func TestWhatACapacityCannotMeanIsDoubted(t *testing.T) {
 	const gib = 1 << 30

@@ -17,7 +17,7 @@ func (n *node) status(ctx context.Context) admin.Status {
 		Version: Version(), Node: n.dir.node.String(), Name: n.members.State().Nodes[n.dir.node].Name,
 		Cluster: n.dir.identity.Cluster, Started: n.started.UTC(),
 		Region: n.c.Region, DataDir: n.dir.path,
-		Listeners: admin.Listeners{"rpc": *n.rpc.address.Load()},
+		Listeners: admin.Listeners{"rpc": n.endpoint.Address()},
 		Memory:    admin.Memory{Limit: n.limit, Used: memoryUsed()},
 		Groups:    n.groupStatus(), Disks: n.diskStatus(), Public: new(n.reach.describe(ctx, false)),
 	}

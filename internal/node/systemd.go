@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"grange/internal/cluster/diskspace"
 	"grange/internal/lib/handover"
 	"grange/internal/lib/id"
 )
@@ -124,7 +125,7 @@ func (s *supervisor) messages(ctx context.Context) (lines []string) {
 // stuck tells why the process does no work. It asks no other node: a restart brings back neither a majority nor room
 // on a disk.
 func (n *node) stuck(ctx context.Context) error {
-	if n.room.shortage() >= halted { // writes wait for room on purpose
+	if n.room.Level() >= diskspace.Halted { // writes wait for room on purpose
 		return nil
 	}
 	looked := n.health.looked.Load()

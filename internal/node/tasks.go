@@ -196,7 +196,7 @@ func sweepStep(s *store.Sweep) func(context.Context) (worker.Progress, error) {
 // compact gives room back: that of deleted blocks, and that of deleted records once their disk is short of it.
 func (n *node) compact(ctx context.Context) (worker.Progress, error) {
 	var found bool
-	if n.room.isTight() {
+	if n.room.IsTight() {
 		var err error
 		if found, err = n.meta.Reclaim(ctx); err != nil {
 			return worker.Progress{}, fmt.Errorf("give back the room of deleted records: %w", err)

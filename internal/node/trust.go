@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"grange/internal/admin"
+	"grange/internal/cluster/diskspace"
 )
 
 // trustShare is the part of its disk, one in so many, that a witness fills with copies in trust unless its settings say
@@ -16,7 +17,7 @@ func (n *node) roomInTrust() int64 {
 	if !n.c.Witness {
 		return 0
 	}
-	return cmp.Or(int64(n.c.Capacity), fileSystemSize(n.dir.path)/trustShare)
+	return cmp.Or(int64(n.c.Capacity), diskspace.FileSystemSize(n.dir.path)/trustShare)
 }
 
 // trust is what this node keeps in trust; nil unless it is a witness.

@@ -1,4 +1,5 @@
-package node
+// Package clock tells the time by a majority of the voters' clocks, so that one wrong clock decides nothing.
+package clock
 
 import (
 	"context"
@@ -8,12 +9,12 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/admin"
+	"grange/internal/cluster/membership"
+
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
 	"grange/internal/raft/raftgroup/core"
 	"grange/internal/raft/transport"
-	"grange/internal/store"
 )
 
 const (
@@ -25,12 +26,11 @@ const (
 	clockNodes   = 9                // that are asked
 )
 
-// clocks is what the machines' clocks say together: the time by which retentions end. One wrong clock among three, on
+// Majority is what the machines' clocks say together: the time by which retentions end. One wrong clock among three, on
 // this machine or another one, releases nothing early.
-type clocks struct {
-	n   *node
-	own store.Clock // held back
-	mu  struct {
+type Majority struct {
+	o  Options
+	mu struct {
 		sync.Mutex
 		readings map[id.Node]reading
 	}
@@ -42,14 +42,24 @@ type reading struct {
 	at    time.Time // by this machine's monotonic clock
 }
 
-func newClocks(n *node) *clocks {
-	c := &clocks{n: n, own: store.HeldBack(time.Now, time.Now)}
+// Options connect a Majority to its node.
+type Options struct {
+	Self    id.Node
+	Members *membership.Directory
+	Caller  transport.Caller
+	// Local is this machine's clock, held back after a jump forward.
+	Local func() time.Time
+}
+
+// New returns a Majority that knows no other node's clock until it runs.
+func New(o Options) *Majority {
+	c := &Majority{o: o}
 	c.mu.readings = map[id.Node]reading{}
 	return c
 }
 
-// handlers tell other nodes what this machine's clock shows.
-func (c *clocks) handlers() map[string]transport.Handler {
+// Handlers tell other nodes what this machine's clock shows.
+func (c *Majority) Handlers() map[string]transport.Handler {
 	return map[string]transport.Handler{
 		methodClock: func(context.Context, id.Node, []byte) ([]byte, error) {
 			return binary.BigEndian.AppendUint64(nil, uint64(time.Now().UnixMilli())), nil
@@ -58,9 +68,9 @@ func (c *clocks) handlers() map[string]transport.Handler {
 }
 
 // voters are the nodes whose clocks count: those that vote in the system group, this one included.
-func (c *clocks) voters() []id.Node {
+func (c *Majority) voters() []id.Node {
 	var voters []id.Node
-	for _, m := range c.n.members.State().Groups[id.SystemGroup].Members {
+	for _, m := range c.o.Members.State().Groups[id.SystemGroup].Members {
 		if !m.Learner && len(voters) < clockNodes {
 			voters = append(voters, m.Node)
 		}
@@ -68,19 +78,19 @@ func (c *clocks) voters() []id.Node {
 	return voters
 }
 
-// now is the time by a majority of the voters' clocks, or the zero time, by which no retention has ended, while too few
+// Now is the time by a majority of the voters' clocks, or the zero time, by which no retention has ended, while too few
 // are known.
-func (c *clocks) now() time.Time {
+func (c *Majority) Now() time.Time {
 	voters := c.voters()
-	if len(voters) == 1 && voters[0] == c.n.dir.node {
-		return c.own()
+	if len(voters) == 1 && voters[0] == c.o.Self {
+		return c.o.Local()
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var shown []time.Time
 	for _, v := range voters {
-		if v == c.n.dir.node {
-			shown = append(shown, c.own())
+		if v == c.o.Self {
+			shown = append(shown, c.o.Local())
 		} else if r, ok := c.mu.readings[v]; ok && time.Since(r.at) < clockValid {
 			shown = append(shown, r.shown.Add(time.Since(r.at)))
 		}
@@ -88,21 +98,21 @@ func (c *clocks) now() time.Time {
 	return majorityTime(shown, len(voters))
 }
 
-// agreed is the time by which people are logged in: that of the majority, or this machine's while too few are known. A
-// clock that is off lets nobody in who is out, and refuses no code of a phone that is right.
-func (c *clocks) agreed() time.Time {
-	if now := c.now(); !now.IsZero() {
+// NowOrLocal is the time by which people are logged in: that of the majority, or this machine's while too few are
+// known. A clock that is off lets nobody in who is out, and refuses no code of a phone that is right.
+func (c *Majority) NowOrLocal() time.Time {
+	if now := c.Now(); !now.IsZero() {
 		return now
 	}
 	return time.Now()
 }
 
-// written is what this node writes beside commands as a leader.
-func (c *clocks) written() core.Clock {
-	if c.n.members.State().Cluster.Format < format.Two {
+// CommandTime is what this node writes beside commands as a leader.
+func (c *Majority) CommandTime() core.Clock {
+	if c.o.Members.State().Cluster.Format < format.Two {
 		return 0
 	}
-	now := c.now()
+	now := c.Now()
 	if now.IsZero() {
 		return core.NoTime
 	}
@@ -119,41 +129,39 @@ func majorityTime(shown []time.Time, clocks int) time.Time {
 	return shown[len(shown)-need]
 }
 
-// clockApart is how much a clock may differ from the others'. S3 clients are refused from a quarter of an hour on, and
+// maxSkew is how much a clock may differ from the others'. S3 clients are refused from a quarter of an hour on, and
 // retentions wait.
-const clockApart = 30 * time.Second
+const maxSkew = 30 * time.Second
 
-// findings tell that this machine's clock differs from those of the others: from most of them, or from the only other
-// one.
-func (c *clocks) findings(time.Time) []admin.Finding {
+// Skew is by how much this machine's clock is at least ahead of all others, or behind them if negative. It is 0 while
+// any of them is within maxSkew.
+func (c *Majority) Skew() time.Duration {
 	c.mu.Lock()
-	var ahead []time.Duration
+	defer c.mu.Unlock()
+	var leads []time.Duration
 	for n, r := range c.mu.readings {
-		if passed := time.Since(r.at); n != c.n.dir.node && passed < clockValid {
-			ahead = append(ahead, time.Until(r.shown.Add(passed)))
+		passed := time.Since(r.at)
+		if n != c.o.Self && passed < clockValid {
+			leads = append(leads, time.Since(r.shown.Add(passed)))
 		}
 	}
-	c.mu.Unlock()
-	if len(ahead) == 0 {
-		return nil
-	}
-	slices.Sort(ahead)
-	least, most := ahead[0], ahead[len(ahead)-1]
 	switch {
-	case least > clockApart:
-		return []admin.Finding{admin.Found(admin.Degraded, "clock.behind", least).Advise("do.set-clock")}
-	case most < -clockApart:
-		return []admin.Finding{admin.Found(admin.Degraded, "clock.ahead", -most).Advise("do.set-clock")}
+	case len(leads) == 0:
+		return 0
+	case slices.Min(leads) > maxSkew:
+		return slices.Min(leads)
+	case slices.Max(leads) < -maxSkew:
+		return slices.Max(leads)
 	}
-	return nil
+	return 0
 }
 
-// run reads the others' clocks until ctx ends. It looks every second whether too few are known: the cluster may just
+// Run reads the others' clocks until ctx ends. It looks every second whether too few are known: the cluster may just
 // have got more voters.
-func (c *clocks) run(ctx context.Context) error {
+func (c *Majority) Run(ctx context.Context) error {
 	var complete time.Time // when all had answered; zero: one did not
 	for {
-		if time.Since(complete) >= clockEvery || c.now().IsZero() {
+		if time.Since(complete) >= clockEvery || c.Now().IsZero() {
 			complete = time.Time{}
 			if c.readAll(ctx) {
 				complete = time.Now()
@@ -168,14 +176,14 @@ func (c *clocks) run(ctx context.Context) error {
 }
 
 // readAll reads the clocks of all voters and tells whether all have answered.
-func (c *clocks) readAll(ctx context.Context) bool {
+func (c *Majority) readAll(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
 	defer cancel()
 	var wait sync.WaitGroup
 	voters := c.voters()
 	errs := make([]error, len(voters))
 	for i, v := range voters {
-		if v != c.n.dir.node {
+		if v != c.o.Self {
 			wait.Go(func() { errs[i] = c.read(ctx, v) })
 		}
 	}
@@ -184,8 +192,8 @@ func (c *clocks) readAll(ctx context.Context) bool {
 }
 
 // read notes one clock. The time of the journey makes a reading late, never early.
-func (c *clocks) read(ctx context.Context, n id.Node) error {
-	answer, err := c.n.rpc.Call(ctx, n, methodClock, nil)
+func (c *Majority) read(ctx context.Context, n id.Node) error {
+	answer, err := c.o.Caller.Call(ctx, n, methodClock, nil)
 	if err != nil {
 		return err
 	}

@@ -1,8 +1,12 @@
-package node
+// Package diskspace keeps full disks from stopping a cluster. A [Monitor] watches the disk that holds a node's
+// metadata, a [Cluster] exchanges its level with the other nodes and decides when writes are refused, and [Growth]
+// forecasts when the block directories will be full.
+package diskspace
 
 import (
 	"context"
 	"log/slog"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,7 +23,8 @@ const (
 	// content that shares the disk comes at hundreds of megabytes a second.
 	roomEvery = 50 * time.Millisecond
 	roomBytes = 4 << 20 // of writes to the metadata, after which it is looked at sooner
-	roomIdle  = time.Second
+	// IdleInterval is the time between looks while nothing is written.
+	IdleInterval = time.Second
 
 	// What the database needs is counted in its tables in memory, of which it holds four at most.
 	roomReserve    = 6 // is kept from whatever adds to the metadata, so that deletions can still be recorded
@@ -27,8 +32,8 @@ const (
 	roomBallast    = 5 // is given up when something else has filled the disk: enough for the same
 	roomReserveMax = 1 << 30
 
-	// memTableMin and memTableShare make the tables smaller on a small disk, and with them all that is kept of it.
-	memTableMin   = 4 << 20
+	// MinMemTable and memTableShare make the tables smaller on a small disk, and with them all that is kept of it.
+	MinMemTable   = 4 << 20
 	memTableShare = 64
 
 	// trickleBytes is what a node whose disk is at its floor still takes of the logs: the first words of new leaders.
@@ -41,22 +46,23 @@ const (
 	takenFor   = time.Second
 )
 
-// shortage is how little room there is for metadata.
-type shortage int32
+// Level is how little room there is for metadata.
+type Level int32
 
+// The levels, from the best to the worst.
 const (
-	roomy  shortage = iota
-	full            // only the reserve is left: nothing is added, deletions go on
-	halted          // only the floor is left: no command begins here, so that the node can start again
-	deaf            // and the logs of the others have taken what they may: the node does not follow them any more
+	Enough Level = iota
+	Full         // only the reserve is left: nothing is added, deletions go on
+	Halted       // only the floor is left: no command begins here, so that the node can start again
+	Deaf         // and the logs of the others have taken what they may: the node does not follow them any more
 )
 
-// room watches the free space on the disk that holds the metadata.
-type room struct {
+// Monitor watches the free space on the disk that holds the metadata.
+type Monitor struct {
 	path     string
 	reserve  int64 // bytes; 0: a tenth of the disk, within roomReserve tables and roomReserveMax
-	memTable int64
-	ballast  *ballast.File // nil: none
+	MemTable int64
+	Ballast  *ballast.File
 	log      *slog.Logger
 	usage    func(path string) (vfs.DiskUsage, error)
 
@@ -72,65 +78,76 @@ type room struct {
 	}
 }
 
-func newRoom(path string, reserve int64, memTable uint64, log *slog.Logger) *room {
-	return &room{path: path, reserve: reserve, memTable: int64(memTable), log: log, usage: vfs.Default.GetDiskUsage}
+// NewMonitor watches the disk that holds path. reserve is the space in bytes that is kept free; 0: the default.
+func NewMonitor(path string, reserve int64, memTable uint64, log *slog.Logger) *Monitor {
+	return &Monitor{
+		path: path, reserve: reserve, MemTable: int64(memTable), log: log, usage: vfs.Default.GetDiskUsage,
+		Ballast: ballast.New(filepath.Join(path, ballastName), roomBallast*int64(memTable)),
+	}
 }
 
-// memTableFor is the size of the tables in memory for a disk of that size.
-func memTableFor(wanted uint64, total uint64) uint64 {
-	return min(wanted, max(memTableMin, total/memTableShare))
+// ballastName is the file that holds reserved space.
+const ballastName = "ballast"
+
+// DatabaseReserve is how many bytes block directories on the same disk must leave to the metadata.
+func (r *Monitor) DatabaseReserve() int64 { return roomReserve * r.MemTable }
+
+// MemTableFor is the size of the tables in memory for a disk of that size.
+func MemTableFor(wanted uint64, total uint64) uint64 {
+	return min(wanted, max(MinMemTable, total/memTableShare))
 }
 
-// wrote counts bytes that were written.
-func (r *room) wrote(n int) { r.written.Add(int64(n)) }
+// Wrote counts bytes that were written.
+func (r *Monitor) Wrote(n int) { r.written.Add(int64(n)) }
 
-// shortage tells how little room is left. It looks at the disk every roomEvery, and after roomBytes of writes.
-func (r *room) shortage() shortage {
+// Level tells how little room is left. It looks at the disk every roomEvery, and after roomBytes of writes.
+func (r *Monitor) Level() Level {
 	now, last := time.Now().UnixNano(), r.looked.Load()
 	due := now-last >= int64(roomEvery) || now < last || r.written.Load() >= roomBytes
 	if due && r.looked.CompareAndSwap(last, now) {
 		r.written.Store(0)
 		r.look()
 	}
-	if s := shortage(r.short.Load()); s < halted || r.trickled.Load() <= trickleBytes {
+	if s := Level(r.short.Load()); s < Halted || r.trickled.Load() <= trickleBytes {
 		return s
 	}
-	return deaf
+	return Deaf
 }
 
-// isFull tells whether only the reserve is left, or less.
-func (r *room) isFull() bool { return r.shortage() >= full }
+// IsFull tells whether only the reserve is left, or less.
+func (r *Monitor) IsFull() bool { return r.Level() >= Full }
 
-// isTight tells whether the reserve is near: what was deleted is then worth some work.
-func (r *room) isTight() bool {
+// IsTight tells whether the reserve is near: what was deleted is then worth some work.
+func (r *Monitor) IsTight() bool {
 	u, err := r.usage(r.path)
 	return err == nil && int64(u.AvailBytes) < 2*r.kept(u)
 }
 
-// has tells whether so many bytes more would leave the reserve alone.
-func (r *room) has(bytes int64) bool {
+// HasSpace tells whether so many bytes more would leave the reserve alone.
+func (r *Monitor) HasSpace(bytes int64) bool {
 	u, err := r.usage(r.path)
 	return err != nil || int64(u.AvailBytes)-bytes >= r.kept(u)
 }
 
 // kept is the size of the reserve.
-func (r *room) kept(u vfs.DiskUsage) int64 {
+func (r *Monitor) kept(u vfs.DiskUsage) int64 {
 	reserve := r.reserve
 	if reserve == 0 {
 		reserve = min(int64(u.TotalBytes/10), roomReserveMax)
 	}
-	return max(reserve, roomReserve*r.memTable)
+	return max(reserve, roomReserve*r.MemTable)
 }
 
-func (r *room) floor() int64 { return roomFloor * r.memTable }
+// Floor is the free space in bytes that the node needs to start again.
+func (r *Monitor) Floor() int64 { return roomFloor * r.MemTable }
 
 // takes tells whether the log of a group may grow here by so many bytes. The catalog's always may: it grows little, and
 // without it the node could not serve by way of the others.
-func (r *room) takes(g id.Group, bytes int) bool {
+func (r *Monitor) takes(g id.Group, bytes int) bool {
 	switch {
 	case g == id.SystemGroup:
 		return true
-	case r.shortage() >= halted:
+	case r.Level() >= Halted:
 		return r.trickled.Add(int64(bytes)) <= trickleBytes
 	}
 	r.taken.mu.Lock()
@@ -138,7 +155,7 @@ func (r *room) takes(g id.Group, bytes int) bool {
 	if now := time.Now(); now.Sub(r.taken.since) > takenFor {
 		r.taken.since, r.taken.before, r.taken.lately = now, r.taken.lately, 0
 	}
-	if r.free.Load() < r.floor()+takenTimes*(r.taken.before+r.taken.lately) {
+	if r.free.Load() < r.Floor()+takenTimes*(r.taken.before+r.taken.lately) {
 		return false // it comes again
 	}
 	r.taken.lately += int64(bytes)
@@ -146,7 +163,7 @@ func (r *room) takes(g id.Group, bytes int) bool {
 }
 
 // look compares what is free with what is kept. A shortage ends a little above where it began, lest it come and go.
-func (r *room) look() {
+func (r *Monitor) look() {
 	u, err := r.usage(r.path)
 	if err != nil {
 		// An unknown amount of room is no reason to refuse writes: the database reports a full disk itself.
@@ -155,36 +172,36 @@ func (r *room) look() {
 			slog.Any("error", err))
 		return
 	}
-	was, reserve, floor := shortage(r.short.Load()), r.kept(u), r.floor()
-	if was >= full {
+	was, reserve, floor := Level(r.short.Load()), r.kept(u), r.Floor()
+	if was >= Full {
 		reserve += reserve / 8
 	}
-	if was == halted {
-		floor += r.memTable
+	if was == Halted {
+		floor += r.MemTable
 	}
-	free, now := int64(u.AvailBytes), roomy
+	free, now := int64(u.AvailBytes), Enough
 	switch {
 	case free < floor:
-		now = halted
+		now = Halted
 	case free < reserve:
-		now = full
+		now = Full
 	}
 	r.free.Store(free)
 	if !r.short.CompareAndSwap(int32(was), int32(now)) || was == now {
 		return
 	}
-	if now == halted {
+	if now == Halted {
 		r.trickled.Store(0)
 	}
-	r.log.LogAttrs(context.Background(), slog.LevelWarn, map[shortage]string{ //nolint:sloglint // one of three constants
-		roomy:  "metadata disk has room again: writes are accepted",
-		full:   "metadata disk is nearly full: only deletions are accepted",
-		halted: "metadata disk is full: this node takes no changes until there is room, and then goes on by itself",
+	r.log.LogAttrs(context.Background(), slog.LevelWarn, map[Level]string{ //nolint:sloglint // one of three constants
+		Enough: "metadata disk has room again: writes are accepted",
+		Full:   "metadata disk is nearly full: only deletions are accepted",
+		Halted: "metadata disk is full: this node takes no changes until there is room, and then goes on by itself",
 	}[now], slog.String("path", r.path), slog.Int64("free_bytes", free), slog.Int64("wanted_bytes", max(reserve, floor)))
 }
 
-// wanted is how many bytes must become free before the shortage ends.
-func (r *room) wanted() int64 {
+// Wanted is how many bytes must become free before the shortage ends.
+func (r *Monitor) Wanted() int64 {
 	u, err := r.usage(r.path)
 	if err != nil {
 		return 0
@@ -193,32 +210,32 @@ func (r *room) wanted() int64 {
 	return max(0, reserve+reserve/8-int64(u.AvailBytes))
 }
 
-// fs is the file system for databases on this disk, until stop is closed.
-func (r *room) fs(stop <-chan struct{}) vfs.FS {
+// FS is the file system for databases on this disk, until stop is closed.
+func (r *Monitor) FS(stop <-chan struct{}) vfs.FS {
 	return ballast.FS(vfs.Default, ballast.FullOptions{
 		GiveUp: r.giveUp, Stop: stop,
-		Spare: func() bool { u, err := r.usage(r.path); return err != nil || int64(u.AvailBytes) >= r.floor()/2 },
+		Spare: func() bool { u, err := r.usage(r.path); return err != nil || int64(u.AvailBytes) >= r.Floor()/2 },
 	})
 }
 
 // giveUp gives the ballast up: something has filled the disk to the last byte.
-func (r *room) giveUp() {
-	if r.ballast.Whole() && r.ballast.GiveUp() {
+func (r *Monitor) giveUp() {
+	if r.Ballast.Whole() && r.Ballast.GiveUp() {
 		r.log.LogAttrs(context.Background(), slog.LevelError,
 			"disk is completely full: the reserve file was deleted, so that the node can go on",
-			slog.String("path", r.path), slog.String("freed", humanize.IBytes(uint64(r.ballast.Size()))))
+			slog.String("path", r.path), slog.String("freed", humanize.IBytes(uint64(r.Ballast.Size()))))
 	}
 	r.look()
 }
 
-// run looks while nobody asks, and makes the ballast whole when there is room for it beside the reserve.
-func (r *room) run(ctx context.Context) error {
-	tick := time.NewTicker(roomIdle)
+// Run looks while nobody asks, and makes the ballast whole when there is room for it beside the reserve.
+func (r *Monitor) Run(ctx context.Context) error {
+	tick := time.NewTicker(IdleInterval)
 	defer tick.Stop()
 	for {
-		r.shortage()
-		if !r.ballast.Whole() && r.has(r.ballast.Size()) {
-			if err := r.ballast.Fill(); err != nil {
+		r.Level()
+		if !r.Ballast.Whole() && r.HasSpace(r.Ballast.Size()) {
+			if err := r.Ballast.Fill(); err != nil {
 				r.log.LogAttrs(ctx, slog.LevelWarn, "the reserve file for a full disk cannot be written",
 					slog.Any("error", err))
 				return nil // a file system that cannot do it; the rest goes on when somebody asks

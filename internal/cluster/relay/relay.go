@@ -1,4 +1,15 @@
-package node
+// Package relay carries messages between nodes, around failed links where necessary.
+//
+// Lines between homes do not fail only with a whole home: a route between two of them can be gone while a third reaches
+// both. Raft then has a leader that a voter cannot hear, and no reason to choose another one. So what a node cannot
+// send to another one directly it sends by way of a third that reaches both. The third is a member of the cluster like
+// the two, and passes on at most once.
+//
+// The way is looked for as soon as a line is in doubt, before it counts as down: so the voter that cannot hear its
+// leader directly has heard it by way of another one before it would ask for votes, and a request at that node waits
+// for a second or so instead of three. Until the line is down small frames take both ways; the groups do not mind that
+// one comes twice.
+package relay
 
 import (
 	"context"
@@ -10,16 +21,6 @@ import (
 	"grange/internal/lib/id"
 	"grange/internal/raft/transport"
 )
-
-// Lines between homes do not fail only with a whole home: a route between two of them can be gone while a third reaches
-// both. Raft then has a leader that a voter cannot hear, and no reason to choose another one. So what a node cannot
-// send to another one directly it sends by way of a third that reaches both. The third is a member of the cluster like
-// the two, and passes on at most once.
-//
-// The way is looked for as soon as a line is in doubt, before it counts as down: so the voter that cannot hear its
-// leader directly has heard it by way of another one before it would ask for votes, and a request at that node waits
-// for a second or so instead of three. Until the line is down small frames take both ways; the groups do not mind that
-// one comes twice.
 
 const (
 	relayEvery   = 500 * time.Millisecond // between looks for ways round lines that are in doubt or down
@@ -38,27 +39,28 @@ const (
 	nodeSize    = len(id.Node{})
 )
 
-// relays are the ways round lines that are in doubt or down.
-type relays struct {
-	rpc     *rpc
-	members func() []id.Node // set before run
-	may     func(from id.Node, method string) error
-	log     *slog.Logger
-	mu      struct {
+// routeTable are the ways round lines that are in doubt or down.
+type routeTable struct {
+	rpc      *Network
+	members  func() []id.Node // set before run
+	isMember func(id.Node) bool
+	may      func(from id.Node, method string) error
+	log      *slog.Logger
+	mu       struct {
 		sync.RWMutex
 		via  map[id.Node]id.Node
 		told map[id.Node]bool // which of them the log tells of
 	}
 }
 
-func newRelays(r *rpc, log *slog.Logger) *relays {
-	x := &relays{rpc: r, log: log}
+func newRouteTable(r *Network, log *slog.Logger) *routeTable {
+	x := &routeTable{rpc: r, log: log}
 	x.mu.via = map[id.Node]id.Node{}
 	return x
 }
 
 // to is the node that reaches the other one.
-func (x *relays) to(n id.Node) (via id.Node, ok bool) {
+func (x *routeTable) to(n id.Node) (via id.Node, ok bool) {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	via, ok = x.mu.via[n]
@@ -83,28 +85,28 @@ func unwrap(b []byte) (passed byte, from, to id.Node, frame []byte, ok bool) {
 	return b[1], id.Node(b[2 : 2+nodeSize]), id.Node(b[2+nodeSize : relayHeader]), b[relayHeader:], true
 }
 
-// relayed is the receiver of all frames: it passes on what is for others, and hands the rest to the groups.
-type relayed struct {
+// receiver is the receiver of all frames: it passes on what is for others, and hands the rest to the groups.
+type receiver struct {
 	transport.Receiver
-	n *node
+	rpc *Network
 }
 
 // Receive implements transport.Receiver.
-func (r relayed) Receive(ctx context.Context, from id.Node, class transport.Class, raw []byte) {
+func (r receiver) Receive(ctx context.Context, from id.Node, class transport.Class, raw []byte) {
 	passed, sender, to, frame, ok := unwrap(raw)
 	switch {
 	case !ok:
 		r.Receiver.Receive(ctx, from, class, raw)
-	case to == r.n.dir.node && r.n.members.Has(sender) && !r.n.members.State().Expelled(sender):
+	case to == r.rpc.self && r.rpc.relays.isMember(sender):
 		r.Receiver.Receive(ctx, sender, class, frame)
-	case passed == 0 && sender == from && r.n.rpc.Up(to):
+	case passed == 0 && sender == from && r.rpc.Up(to):
 		// A frame that is lost is sent again by raft.
-		_ = r.n.rpc.node.Load().Send(to, class, wrap(1, sender, to, frame))
+		_ = r.rpc.node.Load().Send(to, class, wrap(1, sender, to, frame))
 	}
 }
 
 // handlers pass calls on, and tell whom this node reaches.
-func (x *relays) handlers() map[string]transport.Handler {
+func (x *routeTable) handlers() map[string]transport.Handler {
 	return map[string]transport.Handler{
 		methodReach: func(_ context.Context, _ id.Node, request []byte) ([]byte, error) {
 			if len(request) == nodeSize && x.rpc.sure(id.Node(request)) {
@@ -150,7 +152,7 @@ func readRelayed(b []byte) (to id.Node, method string, request []byte, err error
 }
 
 // run looks for ways round lines that are in doubt or down, until ctx ends.
-func (x *relays) run(ctx context.Context) error {
+func (x *routeTable) run(ctx context.Context) error {
 	tick := time.NewTicker(relayEvery)
 	defer tick.Stop()
 	for {
@@ -163,7 +165,7 @@ func (x *relays) run(ctx context.Context) error {
 	}
 }
 
-func (x *relays) look(ctx context.Context) {
+func (x *routeTable) look(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, relayTimeout)
 	defer cancel()
 	var up, down []id.Node
@@ -193,7 +195,7 @@ func (x *relays) look(ctx context.Context) {
 }
 
 // find asks who reaches the node, the present way first.
-func (x *relays) find(ctx context.Context, to id.Node, up []id.Node) (id.Node, bool) {
+func (x *routeTable) find(ctx context.Context, to id.Node, up []id.Node) (id.Node, bool) {
 	if via, ok := x.to(to); ok {
 		up = append([]id.Node{via}, up...)
 	}
@@ -211,7 +213,7 @@ func (x *relays) find(ctx context.Context, to id.Node, up []id.Node) (id.Node, b
 
 // replace makes the ways that were found the present ones. What is still so at the next look is worth a line in the
 // log.
-func (x *relays) replace(ctx context.Context, found map[id.Node]id.Node) {
+func (x *routeTable) replace(ctx context.Context, found map[id.Node]id.Node) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	told := map[id.Node]bool{}

@@ -1,7 +1,13 @@
-package node
+// Package discovery lets the nodes of a cluster find each other when their addresses change.
+//
+// Nodes that lost each other have no majority, and so no catalog that could tell them where the others are. Each says
+// for itself where it is, in a signed record: to all that it reaches, who tell those that it does not reach, and to the
+// local network while somebody is missing. Package address has the rules.
+package discovery
 
 import (
 	"context"
+	"crypto/ed25519"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,21 +17,20 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
-	"grange/internal/admin"
+	"grange/internal/cluster/membership"
+	"grange/internal/cluster/relay"
+	"grange/internal/lib/kv"
+	"grange/internal/raft/transport"
+
 	"grange/internal/lib/id"
 	"grange/internal/lib/phrase"
 	"grange/internal/raft/address"
 	"grange/internal/raft/transport/lan"
 	tlsnet "grange/internal/raft/transport/tls"
 )
-
-// Nodes that lost each other have no majority, and so no catalog that could tell them where the others are. Each says
-// for itself where it is, in a signed record: to all that it reaches, who tell those that it does not reach, and to the
-// local network while somebody is missing. Package address has the rules.
 
 const (
 	// methodMeet exchanges records between two nodes that reach each other, and tells how each reaches the other.
@@ -60,9 +65,9 @@ type meetAnswer struct {
 	From netip.Addr `json:"from"`
 }
 
-// meetings keep this node where others find it, and others where it finds them.
-type meetings struct {
-	n    *node
+// Service keep this node where others find it, and others where it finds them.
+type Service struct {
+	o    Options
 	book *address.Book
 	wake chan struct{}
 	ear  *lan.Ear // nil: not listening
@@ -87,94 +92,88 @@ type meetings struct {
 	}
 }
 
-// openBook reads where the others were. The transport looks there.
-func (n *node) openBook(clusterID [16]byte) error {
-	key, err := n.dir.readKey()
-	if err != nil {
-		return err
-	}
-	m := &meetings{n: n, wake: make(chan struct{}, 1), deaf: !n.c.LANDiscovery}
-	m.mu.due, m.mu.from, m.mu.seen = map[id.Node]time.Time{}, map[id.Node]netip.Addr{}, map[id.Node]meetAnswer{}
+// Options connect a Service to its node.
+type Options struct {
+	Self     id.Node
+	Key      ed25519.PrivateKey // signs this node's address record
+	Cluster  [16]byte
+	Store    kv.Store
+	Members  *membership.Directory
+	Network  *relay.Network
+	Endpoint *Endpoint
+	// LAN enables the search on the local network.
+	LAN bool
+	// Go runs a function until the node stops.
+	Go     func(name string, run func(context.Context) error)
+	Logger *slog.Logger
+}
+
+// Open reads the stored addresses of the other nodes.
+func Open(o Options) (*Service, error) {
+	m := &Service{o: o, wake: make(chan struct{}, 1), deaf: !o.LAN}
+	m.mu.due = map[id.Node]time.Time{}
+	m.mu.from = map[id.Node]netip.Addr{}
+	m.mu.seen = map[id.Node]meetAnswer{}
+	var err error
 	m.book, err = address.Open(address.Options{
-		Key: key, Cluster: clusterID, Store: n.meta, Member: n.members.Has, Changed: func() {
-			if t := n.rpc.node.Load(); t != nil {
-				t.PeersChanged()
+		Key: o.Key, Cluster: o.Cluster, Store: o.Store, Member: o.Members.Has, Changed: func() {
+			if direct := o.Network.Direct(); direct != nil {
+				direct.PeersChanged()
 			}
 		},
 	})
 	if errors.Is(err, address.ErrCorrupt) {
-		n.log.LogAttrs(context.Background(), slog.LevelWarn,
+		o.Logger.LogAttrs(context.Background(), slog.LevelWarn,
 			"some addresses of other nodes cannot be read: they are asked for again")
-		err = nil
+	} else if err != nil {
+		return nil, fmt.Errorf("read the addresses of other nodes: %w", err)
 	}
-	m.outside = outsideIn(m.book.Own().Addresses, n.ownAddresses(nil))
-	m.book.SetOwn(n.ownAddresses(m.outside))
-	n.meet = m
-	return err
+	m.outside = outsideIn(m.book.Own().Addresses, o.Endpoint.candidates(nil))
+	m.book.SetOwn(o.Endpoint.candidates(m.outside))
+	return m, nil
 }
 
-// invitable are the addresses for an invitation: those of the record, and the machine's own for a second node on it.
-func (m *meetings) invitable() []string {
+// Book holds the signed address records of all nodes.
+func (m *Service) Book() *address.Book { return m.book }
+
+// Handlers answer the other nodes.
+func (m *Service) Handlers() map[string]transport.Handler {
+	return map[string]transport.Handler{methodMeet: m.serve}
+}
+
+// Unreachable reports that no other node can connect to this one.
+func (m *Service) Unreachable() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.mu.closed != ""
+}
+
+// InviteAddresses are the addresses for an invitation: those of the record, and the machine's own for a second node on
+// it.
+func (m *Service) InviteAddresses() []string {
 	all := m.book.Own().Addresses
-	if own, err := netip.ParseAddrPort(m.n.rpc.listener.Addr().String()); err == nil && own.Addr().IsUnspecified() {
+	if own, err := netip.ParseAddrPort(m.o.Endpoint.Listener.Addr().String()); err == nil && own.Addr().IsUnspecified() {
 		all = append(slices.Clip(all), netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), own.Port()).String())
 	}
 	return all
 }
 
-// inviteWarnings say why somebody in another home may not reach a node by its addresses, and what to do about it. A
-// number of IPv6 counts for nothing: most routers let nothing in there, and many homes have none.
-func inviteWarnings(own []string, port string) []string {
-	if len(own) == 0 || slices.ContainsFunc(own, func(a string) bool {
-		_, ok := address.OtherHomes(a)
-		return ok && !strings.HasPrefix(a, "[")
-	}) {
-		return nil
-	}
-	why, _ := address.OtherHomes(own[0])
-	nobody := fmt.Sprintf("From another home nobody reaches %s: %s. ", own[0], why)
-	switch address.Of(own[0]) {
-	case address.Loopback:
-		return []string{fmt.Sprintf("No other machine reaches %s. To let one join, start this node with --rpc-listen :%s.",
-			own[0], port)}
-	case address.Carrier:
-		return []string{nobody +
-			"Invite from a node in a home that can be reached, or ask your provider for an address of your own."}
-	case address.Public:
-		return []string{"This node can be reached by IPv6 only, and only where your router lets TCP port " + port + " in."}
-	default:
-		return []string{nobody + "For machines there, forward TCP port " + port +
-			" of your router to this machine, start this node " +
-			"with --rpc-public-addr NAME:" + port + ", where NAME leads to your router, and invite again."}
-	}
-}
-
-// port is where this node listens for others.
-func (m *meetings) port() string {
-	_, port, err := net.SplitHostPort(m.n.rpc.listener.Addr().String())
+// Port is where this node listens for others.
+func (m *Service) Port() string {
+	_, port, err := net.SplitHostPort(m.o.Endpoint.Listener.Addr().String())
 	if err != nil {
 		return strconv.Itoa(lan.Port)
 	}
 	return port
 }
 
-// findings tell of a node that nobody can connect to.
-func (m *meetings) findings(time.Time) []admin.Finding {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.mu.closed == "" {
-		return nil
-	}
-	return []admin.Finding{admin.Found(admin.Healthy, "node-closed", m.remedy())}
+// Remedy is what to do about a node to which nobody can connect.
+func (m *Service) Remedy() phrase.Phrase {
+	return phrase.New("forward-port", m.Port(), m.o.Endpoint.Address())
 }
 
-// remedy is what to do about a node to which nobody can connect.
-func (m *meetings) remedy() phrase.Phrase {
-	return phrase.New("forward-port", m.port(), *m.n.rpc.address.Load())
-}
-
-// up says that a node was reached: it is met at once.
-func (m *meetings) up(other id.Node) {
+// PeerUp says that a node was reached: it is met at once.
+func (m *Service) PeerUp(other id.Node) {
 	m.mu.Lock()
 	m.mu.due[other] = time.Now()
 	m.mu.Unlock()
@@ -184,21 +183,23 @@ func (m *meetings) up(other id.Node) {
 	}
 }
 
-func (m *meetings) down(other id.Node) {
+// PeerDown says that the connection to a node has ended.
+func (m *Service) PeerDown(other id.Node) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.mu.due, other)
 	delete(m.mu.seen, other)
 }
 
-func (m *meetings) connected(other id.Node, from netip.Addr) {
+// PeerConnected records the source address of a node's connection.
+func (m *Service) PeerConnected(other id.Node, from netip.Addr) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.mu.from[other] = from
 }
 
-// run keeps meeting until ctx ends.
-func (m *meetings) run(ctx context.Context) error {
+// Run keeps meeting until ctx ends.
+func (m *Service) Run(ctx context.Context) error {
 	tick := time.NewTicker(meetTick)
 	defer tick.Stop()
 	for {
@@ -209,7 +210,7 @@ func (m *meetings) run(ctx context.Context) error {
 		m.meetDue(ctx)
 		m.callMissing(ctx)
 		if err := m.book.Save(); err != nil {
-			m.n.log.LogAttrs(ctx, slog.LevelDebug, "addresses of nodes could not be stored",
+			m.o.Logger.LogAttrs(ctx, slog.LevelDebug, "addresses of nodes could not be stored",
 				slog.Any("error", err))
 		}
 		select {
@@ -222,18 +223,19 @@ func (m *meetings) run(ctx context.Context) error {
 }
 
 // lookAround sees where this machine is now, and who is missing.
-func (m *meetings) lookAround(ctx context.Context) {
+func (m *Service) lookAround(ctx context.Context) {
 	if seen := m.seenFrom(); len(seen) > 0 { // nobody sees anything while the line is down
 		m.outside = seen
 	}
-	own := m.n.ownAddresses(m.outside)
+	own := m.o.Endpoint.candidates(m.outside)
 	if m.book.SetOwn(own) {
-		m.n.log.LogAttrs(ctx, slog.LevelInfo, "the address of this node has changed: it tells the others",
+		m.o.Logger.LogAttrs(ctx, slog.LevelInfo, "the address of this node has changed: it tells the others",
 			slog.Any("addresses", own))
 	}
 	if r := m.book.Own(); r.Counter != m.told {
 		m.told, m.pause = r.Counter, 0
-		m.n.rpc.moved(own)
+		m.o.Endpoint.setAddress(own[0])
+		_ = m.o.Network.Direct().SetAddress(own[0]) // has the length of an address: it is in a record
 		m.mu.Lock()
 		for n := range m.mu.due {
 			m.mu.due[n] = time.Time{}
@@ -242,10 +244,10 @@ func (m *meetings) lookAround(ctx context.Context) {
 	}
 	var up []id.Node
 	missing := 0
-	for _, n := range m.n.members.Members() {
+	for _, n := range m.o.Members.Members() {
 		switch {
-		case n == m.n.dir.node:
-		case m.n.rpc.Up(n):
+		case n == m.o.Self:
+		case m.o.Network.Up(n):
 			up = append(up, n)
 		default:
 			missing++
@@ -262,21 +264,8 @@ func (m *meetings) lookAround(ctx context.Context) {
 	}
 }
 
-// outsideIn finds the numbers of routers in what this node said before. They hold as long as it stands where it stood.
-func outsideIn(before, machine []string) (outside []netip.Addr) {
-	if !slices.ContainsFunc(machine, func(a string) bool { return slices.Contains(before, a) }) {
-		return nil
-	}
-	for _, a := range before {
-		if p, err := netip.ParseAddrPort(a); err == nil && address.Of(a) == address.Public && !slices.Contains(machine, a) {
-			outside = append(outside, p.Addr())
-		}
-	}
-	return outside
-}
-
 // seenFrom are the numbers under which others see this node, where a router stands in between.
-func (m *meetings) seenFrom() (seen []netip.Addr) {
+func (m *Service) seenFrom() (seen []netip.Addr) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, a := range m.mu.seen {
@@ -289,7 +278,7 @@ func (m *meetings) seenFrom() (seen []netip.Addr) {
 }
 
 // meetDue meets some of the nodes whose time has come.
-func (m *meetings) meetDue(ctx context.Context) {
+func (m *Service) meetDue(ctx context.Context) {
 	now := time.Now()
 	m.mu.Lock()
 	due := slices.SortedFunc(maps.Keys(m.mu.due), func(a, b id.Node) int { return m.mu.due[a].Compare(m.mu.due[b]) })
@@ -304,7 +293,7 @@ func (m *meetings) meetDue(ctx context.Context) {
 		wait.Go(func() {
 			answer, err := m.meet(ctx, n)
 			if err != nil {
-				m.n.log.LogAttrs(ctx, slog.LevelDebug, "node does not tell the addresses that it knows",
+				m.o.Logger.LogAttrs(ctx, slog.LevelDebug, "node does not tell the addresses that it knows",
 					slog.String("node", n.Short()), slog.Any("error", err))
 				return
 			}
@@ -318,14 +307,14 @@ func (m *meetings) meetDue(ctx context.Context) {
 }
 
 // meet exchanges records with a node.
-func (m *meetings) meet(ctx context.Context, other id.Node) (a meetAnswer, err error) {
+func (m *Service) meet(ctx context.Context, other id.Node) (a meetAnswer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, meetTimeout)
 	defer cancel()
 	request, err := json.Marshal(meetRequest{Version: meetVersion, Own: m.book.Own().Bytes(), Known: m.book.Counters()})
 	if err != nil {
 		return a, err
 	}
-	raw, err := m.n.rpc.node.Load().Call(ctx, other, methodMeet, request)
+	raw, err := m.o.Network.Direct().Call(ctx, other, methodMeet, request)
 	if err != nil {
 		return a, err
 	}
@@ -343,7 +332,7 @@ func (m *meetings) meet(ctx context.Context, other id.Node) (a meetAnswer, err e
 var errMeeting = errors.New("node: the exchange of addresses cannot be read")
 
 // heard notes how a node reaches this one. Most know it a moment after they were reached, and are asked again then.
-func (m *meetings) heard(other id.Node, a meetAnswer) {
+func (m *Service) heard(other id.Node, a meetAnswer) {
 	a.Records = nil
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -360,7 +349,7 @@ func (m *meetings) heard(other id.Node, a meetAnswer) {
 }
 
 // serve answers another node that exchanges records.
-func (m *meetings) serve(_ context.Context, from id.Node, raw []byte) ([]byte, error) {
+func (m *Service) serve(_ context.Context, from id.Node, raw []byte) ([]byte, error) {
 	var r meetRequest
 	if err := json.Unmarshal(raw, &r); err != nil || r.Version != meetVersion {
 		return nil, errMeeting
@@ -369,7 +358,7 @@ func (m *meetings) serve(_ context.Context, from id.Node, raw []byte) ([]byte, e
 		return nil, err
 	}
 	a := meetAnswer{Version: meetVersion, Records: m.book.Newer(r.Known)}
-	for _, s := range m.n.rpc.stats() {
+	for _, s := range m.o.Network.Stats() {
 		if s.Node == from && s.State == tlsnet.Up {
 			if a.Back = s.Back; !s.Back {
 				a.Dials = s.Address
@@ -384,7 +373,7 @@ func (m *meetings) serve(_ context.Context, from id.Node, raw []byte) ([]byte, e
 
 // judge says in one line whether others can connect to this node, whenever that is news. One that can is enough: it
 // tells the others where, and may be the only one outside this home.
-func (m *meetings) judge(ctx context.Context) {
+func (m *Service) judge(ctx context.Context) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	open, closed := "", ""
@@ -399,55 +388,76 @@ func (m *meetings) judge(ctx context.Context) {
 	switch {
 	case open != "":
 		if m.mu.open == "" {
-			m.n.log.LogAttrs(ctx, slog.LevelInfo, "other nodes can connect to this one", slog.String("at", open))
+			m.o.Logger.LogAttrs(ctx, slog.LevelInfo, "other nodes can connect to this one", slog.String("at", open))
 		}
 		m.mu.open, m.mu.closed = open, ""
 	case closed != "":
 		if m.mu.closed != closed {
-			m.n.log.LogAttrs(ctx, slog.LevelWarn, "no other node can connect to this one",
-				slog.String("router", closed), slog.String("remedy", m.remedy().String()))
+			m.o.Logger.LogAttrs(ctx, slog.LevelWarn, "no other node can connect to this one",
+				slog.String("router", closed), slog.String("remedy", m.Remedy().String()))
 		}
 		m.mu.open, m.mu.closed = "", closed
 	}
 }
 
 // callMissing calls the local network while somebody is missing, and less and less often.
-func (m *meetings) callMissing(ctx context.Context) {
-	if len(m.n.members.Members()) < 2 || !m.listen(ctx) || m.missing == 0 || time.Since(m.called) < m.pause {
+func (m *Service) callMissing(ctx context.Context) {
+	if len(m.o.Members.Members()) < 2 || !m.listen(ctx) || m.missing == 0 || time.Since(m.called) < m.pause {
 		return
 	}
 	m.called, m.pause = time.Now(), min(max(2*m.pause, callSoonest), callLatest)
 	if err := m.ear.Call(m.book.Own().Bytes()); err != nil {
-		m.n.log.LogAttrs(ctx, slog.LevelDebug, "the local network could not be searched for nodes", slog.Any("error", err))
+		m.o.Logger.LogAttrs(ctx, slog.LevelDebug, "the local network could not be searched for nodes", slog.Any("error", err))
 	}
 }
 
 // listen opens the ear for the local network, once there are others to be heard.
-func (m *meetings) listen(ctx context.Context) bool {
+func (m *Service) listen(ctx context.Context) bool {
 	if m.ear != nil || m.deaf {
 		return m.ear != nil
 	}
 	local := netip.IPv6Unspecified()
-	if own, err := netip.ParseAddrPort(m.n.rpc.listener.Addr().String()); err == nil {
+	if own, err := netip.ParseAddrPort(m.o.Endpoint.Listener.Addr().String()); err == nil {
 		local = own.Addr().Unmap()
 	}
 	ear, err := lan.Listen(ctx, local)
 	if err != nil {
 		m.deaf = true
-		m.n.log.LogAttrs(ctx, slog.LevelWarn, "nodes on the local network are not found automatically",
+		m.o.Logger.LogAttrs(ctx, slog.LevelWarn, "nodes on the local network are not found automatically",
 			slog.Any("error", err))
 		return false
 	}
 	m.ear = ear
-	m.n.run("calls of nodes on the local network", func(ctx context.Context) error {
+	m.o.Go("calls of nodes on the local network", func(ctx context.Context) error {
 		return ear.Run(ctx, func(record []byte) {
 			if news, err := m.book.Accept(record); news {
-				m.n.log.LogAttrs(ctx, slog.LevelInfo, "a node of this cluster was found on the local network")
+				m.o.Logger.LogAttrs(ctx, slog.LevelInfo, "a node of this cluster was found on the local network")
 			} else if err != nil {
-				m.n.log.LogAttrs(ctx, slog.LevelDebug, "a message on the local network does not come from a node",
+				m.o.Logger.LogAttrs(ctx, slog.LevelDebug, "a message on the local network does not come from a node",
 					slog.Any("error", err))
 			}
 		})
 	})
 	return true
+}
+
+// SourceOf is the address from which a node's connections come.
+func (m *Service) SourceOf(other id.Node) netip.Addr {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.mu.from[other].Unmap()
+}
+
+// DialledAt returns the IP addresses at which nodes of other zones connect to this one.
+func (m *Service) DialledAt() []netip.Addr {
+	nodes := m.o.Members.State().Nodes
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var dialled []string
+	for other, seen := range m.mu.seen {
+		if nodes[other].Zone != nodes[m.o.Self].Zone {
+			dialled = append(dialled, seen.Dials)
+		}
+	}
+	return NumericHosts(dialled)
 }

@@ -1,4 +1,4 @@
-package node
+package recovery
 
 import (
 	"context"
@@ -25,21 +25,21 @@ const (
 // is there while the node has none, so that nothing is written while all is well.
 var behindKey = kv.NodeSpace().Key([]byte{'h'})
 
-// upToDate knows until when this node had everything that the cluster acknowledged, also over restarts without the
+// Freshness knows until when this node had everything that the cluster acknowledged, also over restarts without the
 // others. After a majority is lost for good that is the first question.
-type upToDate struct {
-	n  *node
-	mu struct {
+type Freshness struct {
+	store kv.Store
+	mu    struct {
 		sync.Mutex
 		behind time.Time // zero: it has a leader
 	}
 }
 
-// newUpToDate reads what the last run noted. One that crashed while it had a leader noted nothing: then the newest file
-// of the metadata tells, which touched is the time of.
-func newUpToDate(n *node, touched time.Time) (*upToDate, error) {
-	u := &upToDate{n: n}
-	raw, err := n.meta.Get(behindKey)
+// NewFreshness reads what the last run noted. One that crashed while it had a leader noted nothing: then the newest
+// file of the metadata tells, which touched is the time of.
+func NewFreshness(store kv.Store, touched time.Time) (*Freshness, error) {
+	u := &Freshness{store: store}
+	raw, err := store.Get(behindKey)
 	switch {
 	case err == nil && len(raw) == 9 && raw[0] == 1:
 		u.mu.behind = time.UnixMilli(int64(binary.BigEndian.Uint64(raw[1:])))
@@ -52,8 +52,8 @@ func newUpToDate(n *node, touched time.Time) (*upToDate, error) {
 	return u, u.note(touched)
 }
 
-// lastTouched is when the newest file in a directory was written; zero when there is none.
-func lastTouched(dir string) (last time.Time) {
+// LastTouched is when the newest file in a directory was written; zero when there is none.
+func LastTouched(dir string) (last time.Time) {
 	_ = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return nil //nolint:nilerr // a file that is gone is not the newest
@@ -67,14 +67,14 @@ func lastTouched(dir string) (last time.Time) {
 }
 
 // note keeps since when there is no leader; the zero time: there is one.
-func (u *upToDate) note(behind time.Time) error {
+func (u *Freshness) note(behind time.Time) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.mu.behind.IsZero() == behind.IsZero() {
 		return nil
 	}
 	u.mu.behind = behind
-	b := u.n.meta.NewWriteBatch()
+	b := u.store.NewWriteBatch()
 	err := b.Delete(behindKey)
 	if !behind.IsZero() {
 		err = b.Set(behindKey, binary.BigEndian.AppendUint64([]byte{1}, uint64(behind.UnixMilli())))
@@ -83,7 +83,7 @@ func (u *upToDate) note(behind time.Time) error {
 }
 
 // until is the time up to which this node has everything.
-func (u *upToDate) until() time.Time {
+func (u *Freshness) until() time.Time {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.mu.behind.IsZero() {
@@ -95,8 +95,8 @@ func (u *upToDate) until() time.Time {
 // silence is for how long a replica has heard no leader.
 func silence(s core.Status) time.Duration { return time.Duration(s.Silence) * raftgroup.DefaultTick }
 
-// run looks for a leader now and then, and notes the end of a run that had one.
-func (u *upToDate) run(ctx context.Context) error {
+// Run looks for a leader now and then, and notes the end of a run that had one.
+func (u *Freshness) Run(ctx context.Context, groups *raftgroup.Host) error {
 	tick := time.NewTicker(upToDateEvery)
 	defer tick.Stop()
 	for {
@@ -105,7 +105,7 @@ func (u *upToDate) run(ctx context.Context) error {
 			return u.note(time.Now())
 		case <-tick.C:
 		}
-		s, err := u.n.groups.Status(ctx, id.SystemGroup)
+		s, err := groups.Status(ctx, id.SystemGroup)
 		if err != nil {
 			continue
 		}
