@@ -24,7 +24,7 @@ const (
 	fieldsFile = "docs/formats/fields.txt"
 	// releasedFormat is that of the last release, and releasedFields the digest of its lines in fieldsFile.
 	releasedFormat = format.Four
-	releasedFields = "3b141d6b8082daa7"
+	releasedFields = "0d7ed98f684ed1a3"
 )
 
 // isStoring reports whether a package may keep its types in the catalog, a bucket, a backup or the data directory, or

@@ -272,3 +272,9 @@ func (r *Request) takeEarly(ctx context.Context, q index.Query, generation uint6
 	}
 	return e
 }
+
+// Begun reports whether the request was made by Begin, so that its reads share barriers.
+func (r *Request) Begun() bool { return r.begun }
+
+// ExpectChange makes the next read of a group cross a new barrier.
+func (r *Request) ExpectChange(g id.Group) { r.changed(g) }

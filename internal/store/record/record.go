@@ -5,47 +5,22 @@ package record
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/item"
 	"grange/internal/store"
+	"grange/internal/store/db"
 )
 
 // ErrNotFound reports that there is no such record.
-var ErrNotFound = errors.New("record: not found")
+var ErrNotFound = db.ErrNotFound
 
-// format is the version of all that is stored so far.
-const format = 1
+// Encode is db.Encode.
+func Encode[T any](record *T) []byte { return db.Encode(record) }
 
-// stored is the form of a record.
-type stored[T any] struct {
-	Format int `json:"format"`
-	Record *T  `json:"record"`
-}
-
-// Encode is the stored form of a record. It panics on what is no JSON: records are plain types.
-func Encode[T any](record *T) []byte {
-	raw, err := json.Marshal(stored[T]{format, record})
-	if err != nil {
-		panic(fmt.Sprintf("record: encode %T: %v", record, err))
-	}
-	return raw
-}
-
-// Decode reads what Encode wrote. place names it in errors.
-func Decode[T any](raw []byte, place string) (*T, error) {
-	var m stored[T]
-	if err := json.Unmarshal(raw, &m); err != nil {
-		return nil, fmt.Errorf("record: %s: %w", place, err)
-	}
-	if m.Format != format || m.Record == nil {
-		return nil, fmt.Errorf("record: %s has format %d, this program knows %d", place, m.Format, format)
-	}
-	return m.Record, nil
-}
+// Decode is db.Decode.
+func Decode[T any](raw []byte, place string) (*T, error) { return db.Decode[T](raw, place) }
 
 // Setting reads a record of the catalog, and its revision. It is ErrNotFound when there is none.
 func Setting[T any](v catalog.View, name string) (*T, uint64, error) {
