@@ -75,7 +75,7 @@ func (s *Server) listAlerts(r *http.Request) (any, error) {
 	}
 	status := s.o.Status(r.Context())
 	status.Conclude(time.Now())
-	status.names(s.o.Names())
+	status.UseNames(s.o.Names())
 	for _, t := range targets {
 		shown := toAlertTarget(t)
 		for _, f := range status.Findings {

@@ -59,29 +59,6 @@ type Cluster interface {
 	ReadStale(ctx context.Context, on bool) error
 }
 
-// NodeInfo is a member of the cluster, as the node that was asked sees it.
-type NodeInfo struct {
-	ID   string `json:"id"`
-	Name string `json:"name,omitempty"` // for people, unique; it may be changed
-	Self bool   `json:"self"`           // it is the node that was asked
-	layout.Role
-	Address string     `json:"address"`          // for other nodes, host:port
-	Version string     `json:"version"`          // of its program
-	Joined  *time.Time `json:"joined,omitempty"` // absent: not known
-	Up      bool       `json:"up"`
-	Since   time.Time  `json:"since"`             // it is up, or down, since then
-	Error   string     `json:"error,omitempty"`   // why it is down, as far as it is known
-	Blocked bool       `json:"blocked,omitempty"` // it was shut out for ever, and others are to do its work
-	// RTTSeconds is the smoothed round trip to it; 0: not measured.
-	RTTSeconds float64 `json:"rtt_seconds"`
-	Partitions int     `json:"partitions"` // of the block space, that the layout gives it
-	Voter      int     `json:"voter"`      // groups that it votes in
-	Learner    int     `json:"learner"`    // groups that it only follows
-	Leader     int     `json:"leader"`     // groups that it leads
-	// Proposal is the role that it will have when the layout is applied; absent: no change is staged.
-	Proposal *layout.Role `json:"proposal,omitempty"`
-}
-
 // NodeChange is the body of PATCH /v1/nodes/{node}.
 type NodeChange struct {
 	Name string `json:"name"` // 1 to 32 lower-case letters, digits, dots and hyphens
@@ -221,27 +198,28 @@ type ApplyOptions struct {
 	Revision string `json:"revision,omitempty"`
 }
 
-// Link is the line from this node to another one. Counts are since this node's start.
-type Link struct {
-	Node    string    `json:"node"`
-	Name    string    `json:"name,omitempty"`
-	Zone    string    `json:"zone"`
-	Address string    `json:"address"`
-	Up      bool      `json:"up"`
-	Since   time.Time `json:"since"`           // it is up, or down, since then
-	Error   string    `json:"error,omitempty"` // why it is down
-	// RTTSeconds is the smoothed round trip, JitterSeconds its mean deviation; 0: not measured.
-	RTTSeconds    float64 `json:"rtt_seconds"`
-	JitterSeconds float64 `json:"jitter_seconds"`
-	Segments      uint64  `json:"segments"` // of TCP that were sent on the present connections
-	Resent        uint64  `json:"resent"`   // of them, those sent again: Resent/Segments is the loss of the line
-	SentBytes     uint64  `json:"sent_bytes"`
-	ReceivedBytes uint64  `json:"received_bytes"`
-	QueuedBytes   int64   `json:"queued_bytes"` // waiting to be sent
-	Dropped       uint64  `json:"dropped"`      // messages that a full queue or a dead line dropped; they are sent again
-}
-
 // LinkList is the links of this node, by zone and id of the other one.
 type LinkList struct {
 	Links []Link `json:"links"`
+}
+
+// FinishUpgradeOptions say what is not to be waited for.
+type FinishUpgradeOptions struct {
+	// Without are nodes that are down and ran an older program. They get no connection until they run the new one.
+	Without []string `json:"without,omitempty"`
+}
+
+// names puts the names of nodes into what a layout warns of.
+func (l *LayoutView) names(n Names) {
+	for i, t := range l.Warnings {
+		l.Warnings[i] = n.In(t)
+	}
+	if l.Staged == nil {
+		return
+	}
+	for _, texts := range [][]string{l.Staged.Problems, l.Staged.Warnings} {
+		for i, t := range texts {
+			texts[i] = n.In(t)
+		}
+	}
 }

@@ -22,13 +22,16 @@ func newSchemaSet(types []reflect.Type) *schemaSet {
 	for _, t := range types {
 		s.collect(t)
 	}
-	// Structs of different packages may have one name. Those of other packages then get their package as a prefix.
+	// Structs of different packages may have one name. Those that are not the API's own then get their package as a
+	// prefix.
+	own := []string{reflect.TypeFor[Error]().PkgPath(), reflect.TypeFor[Status]().PkgPath()}
 	uses := map[string]int{}
 	for _, name := range s.names {
 		uses[name]++
 	}
 	for t, name := range s.names {
-		if pkg := path.Base(t.PkgPath()); uses[name] > 1 && t.PkgPath() != reflect.TypeFor[Error]().PkgPath() {
+		if uses[name] > 1 && !slices.Contains(own, t.PkgPath()) {
+			pkg := path.Base(t.PkgPath())
 			s.names[t] = strings.ToUpper(pkg[:1]) + pkg[1:] + name
 		}
 	}

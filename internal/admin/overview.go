@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"time"
 
+	"grange/internal/ops/health"
+
 	"grange/internal/ops/timeseries"
 	"grange/internal/store/access"
 )
@@ -28,32 +30,6 @@ func (s *Server) overviewRoutes() []route {
 			handle: s.listCertificates, summary: "List the certificates by name.",
 		},
 	}
-}
-
-// Machine is what only a node itself knows of its disks and lines.
-type Machine struct {
-	Disks []Disk  `json:"disks"`
-	Reach []Reach `json:"reach"` // by zone
-}
-
-// Reach sums up the links of one node to the nodes of one zone.
-type Reach struct {
-	Zone       string  `json:"zone"`
-	Up         int     `json:"up"`          // links that work
-	RTTSeconds float64 `json:"rtt_seconds"` // of the slowest of them
-}
-
-// ReachOf sums up links, which are in the order of their zones.
-func ReachOf(links []Link) (all []Reach) {
-	for _, l := range links {
-		if len(all) == 0 || all[len(all)-1].Zone != l.Zone {
-			all = append(all, Reach{Zone: l.Zone})
-		}
-		if r := &all[len(all)-1]; l.Up {
-			r.Up, r.RTTSeconds = r.Up+1, max(r.RTTSeconds, l.RTTSeconds)
-		}
-	}
-	return all
 }
 
 // History is how nodes were in the last hour, day or month.
@@ -104,4 +80,42 @@ func (c *Client) Certificates(ctx context.Context) ([]Certificate, error) {
 	var l CertificateList
 	err := c.call(ctx, http.MethodGet, "/v1/certificates", nil, nil, &l)
 	return l.Certificates, err
+}
+
+func (s *Server) whatIf(r *http.Request) (any, error) {
+	c, l := s.o.Status(r.Context()).Whole, s.o.Placement()
+	if c == nil {
+		nodes, err := s.o.Cluster.Nodes(r.Context())
+		if err != nil {
+			return nil, err
+		}
+		c = &ClusterStatus{Nodes: nodes}
+	}
+	if c.Epoch != l.Epoch {
+		c.Repair = nil // proofs are of one layout
+	}
+	return health.PredictLosses(c, &l), nil
+}
+
+// WhatIf asks what the loss of each zone and each node would mean now.
+func (c *Client) WhatIf(ctx context.Context) (w WhatIf, err error) {
+	return w, c.call(ctx, http.MethodGet, "/v1/layout/what-if", nil, nil, &w)
+}
+
+func (s *Server) reachability(r *http.Request) (any, error) {
+	return s.o.Reachability(r.Context(), false), nil
+}
+
+func (s *Server) checkReachability(r *http.Request) (any, error) {
+	return s.o.Reachability(r.Context(), true), nil
+}
+
+// Reachability asks what the nodes have last measured. It needs no majority.
+func (c *Client) Reachability(ctx context.Context) (r Reachability, err error) {
+	return r, c.call(ctx, http.MethodGet, "/v1/reachability", nil, nil, &r)
+}
+
+// CheckReachability has all ports probed now, which takes some seconds, and returns the result.
+func (c *Client) CheckReachability(ctx context.Context) (r Reachability, err error) {
+	return r, c.call(ctx, http.MethodPost, "/v1/reachability/check", nil, nil, &r)
 }

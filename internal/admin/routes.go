@@ -558,7 +558,7 @@ func (s *Server) live(*http.Request) (any, error) { return Health{Status: "alive
 func (s *Server) status(r *http.Request) (any, error) {
 	st := s.o.Status(r.Context())
 	st.Conclude(time.Now())
-	st.names(s.o.Names())
+	st.UseNames(s.o.Names())
 	return st, nil
 }
 

@@ -18,7 +18,7 @@ var phraseMakers = []struct {
 	key, added int
 }{
 	{regexp.MustCompile(`^phrase\.New$|\.Advise$`), 0, 0},
-	{regexp.MustCompile(`^(admin\.)?Found$`), 1, 0},
+	{regexp.MustCompile(`^(admin\.|health\.)?Found$`), 1, 0},
 	{regexp.MustCompile(`\.Extend$`), 0, 1},
 	{regexp.MustCompile(`^v\.of$`), 2, 1},
 }

@@ -26,8 +26,8 @@ const (
 	healthOld = 15 * time.Second
 )
 
-// health is whether requests should be sent to this node. It looks by itself, so that the answer takes no time.
-type health struct {
+// readinessCheck is whether requests should be sent to this node. It looks by itself, so that the answer takes no time.
+type readinessCheck struct {
 	n      *node
 	looked atomic.Int64 // when the last look ended, in Unix nanoseconds
 	why    atomic.Pointer[error]
@@ -36,7 +36,7 @@ type health struct {
 }
 
 // run looks until ctx ends.
-func (h *health) run(ctx context.Context) error {
+func (h *readinessCheck) run(ctx context.Context) error {
 	tick := time.NewTicker(healthEvery)
 	defer tick.Stop()
 	for {
@@ -60,7 +60,7 @@ var errNoMajority = errors.New("no majority of the voting nodes can be reached f
 var errFull = errors.New("too many disks are full, while reads go on")
 
 // look asks the cluster for something that takes its majority.
-func (h *health) look(ctx context.Context) error {
+func (h *readinessCheck) look(ctx context.Context) error {
 	if h.n.membership.expelled() {
 		return errors.New(expelled.Text)
 	}
@@ -84,7 +84,7 @@ func (h *health) look(ctx context.Context) error {
 }
 
 // leaderless tells that most of the groups here have no leader.
-func (h *health) leaderless(ctx context.Context) error {
+func (h *readinessCheck) leaderless(ctx context.Context) error {
 	groups, without := h.n.groups.Groups(), 0
 	for _, g := range groups {
 		if s, err := h.n.groups.Status(ctx, g); err == nil && s.Leader == 0 {

@@ -116,7 +116,7 @@ type node struct {
 	names      nameBook
 	refusals   refusals
 	troubles   troubles
-	health     health
+	health     readinessCheck
 	membership expulsionWatch
 	keyWatch   keyWatch
 	growth     *diskspace.Growth

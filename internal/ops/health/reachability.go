@@ -1,9 +1,7 @@
-package admin
+package health
 
 import (
-	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 )
@@ -83,22 +81,4 @@ func (p PublicPort) Label() string {
 // HasAddresses tells whether any node has a public address.
 func (r *Reachability) HasAddresses() bool {
 	return r != nil && slices.ContainsFunc(r.Nodes, func(n PublicNode) bool { return len(n.Addresses) > 0 })
-}
-
-func (s *Server) reachability(r *http.Request) (any, error) {
-	return s.o.Reachability(r.Context(), false), nil
-}
-
-func (s *Server) checkReachability(r *http.Request) (any, error) {
-	return s.o.Reachability(r.Context(), true), nil
-}
-
-// Reachability asks what the nodes have last measured. It needs no majority.
-func (c *Client) Reachability(ctx context.Context) (r Reachability, err error) {
-	return r, c.call(ctx, http.MethodGet, "/v1/reachability", nil, nil, &r)
-}
-
-// CheckReachability has all ports probed now, which takes some seconds, and returns the result.
-func (c *Client) CheckReachability(ctx context.Context) (r Reachability, err error) {
-	return r, c.call(ctx, http.MethodPost, "/v1/reachability/check", nil, nil, &r)
 }

@@ -1,4 +1,4 @@
-package admin
+package health
 
 import "regexp"
 
@@ -29,8 +29,8 @@ func Called(name, id string) string {
 	return ShortID(id)
 }
 
-// names puts the names of nodes into all that a status says.
-func (s *Status) names(n Names) {
+// UseNames puts the names of nodes into all that a status says.
+func (s *Status) UseNames(n Names) {
 	for _, list := range [][]Finding{s.Findings, s.Warnings} {
 		for i, f := range list {
 			list[i].Text, list[i].Remedy = n.In(f.Text), n.In(f.Remedy)
@@ -39,20 +39,5 @@ func (s *Status) names(n Names) {
 	}
 	for i, p := range s.Problems {
 		s.Problems[i] = n.In(p)
-	}
-}
-
-// names puts the names of nodes into what a layout warns of.
-func (l *LayoutView) names(n Names) {
-	for i, t := range l.Warnings {
-		l.Warnings[i] = n.In(t)
-	}
-	if l.Staged == nil {
-		return
-	}
-	for _, texts := range [][]string{l.Staged.Problems, l.Staged.Warnings} {
-		for i, t := range texts {
-			texts[i] = n.In(t)
-		}
 	}
 }

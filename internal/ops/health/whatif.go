@@ -1,8 +1,6 @@
-package admin
+package health
 
 import (
-	"context"
-	"net/http"
 	"slices"
 
 	"grange/internal/cluster/catalog"
@@ -61,8 +59,9 @@ type WhatIf struct {
 	Down []string `json:"down,omitempty"`
 }
 
-// whatIf goes by the facts alone. What is not known counts against the cluster.
-func whatIf(c *ClusterStatus, l *catalog.Layout) (w WhatIf) {
+// PredictLosses tells what the loss of each zone and each node would mean, by the facts alone.
+// What is not known counts against the cluster.
+func PredictLosses(c *ClusterStatus, l *catalog.Layout) (w WhatIf) {
 	for _, z := range zonesOf(c.Nodes) {
 		loss := lose(c, l, func(n NodeInfo) bool { return n.Zone == z.Name })
 		loss.Zone, loss.Name = z.Name, z.Name
@@ -192,24 +191,4 @@ func (a *aftermath) blocks(loss *Loss, partitions [][]id.Node, copies int) (leas
 		}
 	}
 	return least
-}
-
-func (s *Server) whatIf(r *http.Request) (any, error) {
-	c, l := s.o.Status(r.Context()).Whole, s.o.Placement()
-	if c == nil {
-		nodes, err := s.o.Cluster.Nodes(r.Context())
-		if err != nil {
-			return nil, err
-		}
-		c = &ClusterStatus{Nodes: nodes}
-	}
-	if c.Epoch != l.Epoch {
-		c.Repair = nil // proofs are of one layout
-	}
-	return whatIf(c, &l), nil
-}
-
-// WhatIf asks what the loss of each zone and each node would mean now.
-func (c *Client) WhatIf(ctx context.Context) (w WhatIf, err error) {
-	return w, c.call(ctx, http.MethodGet, "/v1/layout/what-if", nil, nil, &w)
 }

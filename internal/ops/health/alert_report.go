@@ -1,4 +1,4 @@
-package admin
+package health
 
 import (
 	"slices"
@@ -37,7 +37,7 @@ var alertRules = map[string]struct {
 // AlertReport concludes a status, and sorts its findings for alerts.
 func (s *Status) AlertReport(now time.Time, names Names) alert.Report {
 	s.Conclude(now)
-	s.names(names)
+	s.UseNames(names)
 	kinds := map[string]bool{}
 	for _, f := range s.Findings {
 		kinds[f.Kind] = true

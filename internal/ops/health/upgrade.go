@@ -1,4 +1,4 @@
-package admin
+package health
 
 import (
 	"fmt"
@@ -26,12 +26,6 @@ type UpgradeNode struct {
 	Version string `json:"version"`
 	Format  uint32 `json:"format"` // the newest that it reads
 	Up      bool   `json:"up"`
-}
-
-// FinishUpgradeOptions say what is not to be waited for.
-type FinishUpgradeOptions struct {
-	// Without are nodes that are down and ran an older program. They get no connection until they run the new one.
-	Without []string `json:"without,omitempty"`
 }
 
 // UnderWay tells whether the cluster has not taken the newest format yet.

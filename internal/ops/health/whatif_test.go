@@ -1,4 +1,4 @@
-package admin
+package health
 
 import (
 	"fmt"
@@ -74,7 +74,7 @@ func TestWhatIfAHomeIsLost(t *testing.T) {
 		for _, change := range test.changes {
 			change(c)
 		}
-		loss := whatIf(c, l).Zones[0]
+		loss := PredictLosses(c, l).Zones[0]
 		if got := fmt.Sprintf("%s %s %d %v", loss.Service, loss.Content, loss.Copies, loss.Fewer); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
@@ -82,7 +82,7 @@ func TestWhatIfAHomeIsLost(t *testing.T) {
 }
 
 func TestAHomeTakesAllItsMachinesWithIt(t *testing.T) {
-	w := whatIf(sketch("aAb", "abc Abc"))
+	w := PredictLosses(sketch("aAb", "abc Abc"))
 	if w.Nodes[0].Service != ServiceGoesOn || w.Zones[0].Service != ServiceStops {
 		t.Errorf("got %+v for the machine and %+v for its home", w.Nodes[0], w.Zones[0])
 	}
