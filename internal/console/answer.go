@@ -82,7 +82,7 @@ func (v *view) Done() string {
 	if err != nil || v.status != 0 {
 		return ""
 	}
-	return v.language.texts["done."+done.Value]
+	return v.language.texts.Text("done." + done.Value)
 }
 
 // show answers with a page.

@@ -11,7 +11,7 @@
 //     the reason and what was typed.
 //   - pages/*.html are the pages, as templates of html/template: they cannot forget to escape, take no tool and leave
 //     no generated files. (Packages that this program links anyway bring html/template along, so it costs nothing.)
-//   - texts/*.txt have all words, one file for each language. A further file is a further language.
+//   - All words are in the catalogs of package i18n (docs/develop/translations.md).
 //   - assets/console.css has the look: its first lines list the colours, sizes and components that pages are made of.
 //
 // To see them while working on them: go run ./test/console -listen 127.0.0.1:8080

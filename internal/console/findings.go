@@ -27,6 +27,9 @@ func Language(code string) (phrase.Language, bool) {
 	if code == "en" {
 		return phrase.English(), true
 	}
-	file, err := textFiles.ReadFile("texts/" + code + ".txt")
-	return (&language{Code: code, texts: readTexts(string(file))}).phrases(), err == nil
+	load, ok := catalogs[code]
+	if !ok {
+		return phrase.Language{}, false
+	}
+	return (&language{Code: code, texts: load()}).phrases(), true
 }

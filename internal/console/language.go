@@ -6,17 +6,14 @@ import (
 	"html/template"
 	"math"
 	"net/http"
-	"path"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"grange/internal/identity/people"
-	"grange/internal/lib/phrase"
+	"grange/internal/lib/i18n"
 )
-
-//go:embed texts/*.txt
-var textFiles embed.FS
 
 //go:embed pages/*.html
 var pageFiles embed.FS
@@ -24,32 +21,22 @@ var pageFiles embed.FS
 // language is all words of the pages, and the pages in them.
 type language struct {
 	Code  string // as browsers name it
-	texts map[string]string
+	texts *i18n.Catalog
 	pages *template.Template
 }
 
 // Name is what the language calls itself.
-func (l *language) Name() string { return l.texts["language"] }
+func (l *language) Name() string { return l.texts.Text("language") }
 
 // languages are those that there is a file for. The first is for people whose own one is missing.
 type languages struct{ all []*language }
 
 func readLanguages(a *assets, association string) languages {
 	var found languages
-	names, err := textFiles.ReadDir("texts")
-	if err != nil {
-		panic(err) // they are in the program
-	}
-	for _, file := range names {
-		text, err := textFiles.ReadFile("texts/" + file.Name())
-		if err != nil {
-			panic(err)
-		}
-		l := &language{Code: strings.TrimSuffix(file.Name(), path.Ext(file.Name()))}
-		if l.Code == "en" {
-			text = append(text, phrase.EnglishFile...)
-		}
-		l.texts = readTexts(strings.ReplaceAll(string(text), "{association}", association))
+	for _, code := range i18n.Languages() {
+		l := &language{Code: code, texts: catalogs[code]().Rewrite(func(text string) string {
+			return strings.ReplaceAll(text, "{association}", typography.Replace(association))
+		})}
 		l.pages = template.Must(template.New(l.Code).Funcs(l.functions(a)).Funcs(l.operatorFunctions()).
 			ParseFS(pageFiles, "pages/*.html"))
 		found.all = append(found.all, l)
@@ -63,14 +50,16 @@ var typography = strings.NewReplacer(
 	"'", "’", " :", "\u00a0:", " ;", "\u202f;", " !", "\u202f!", " ?", "\u202f?", "« ", "«\u00a0", " »", "\u00a0»",
 )
 
-// readTexts reads the file of a language.
-func readTexts(file string) map[string]string {
-	texts := phrase.ReadTexts(file)
-	for key, text := range texts {
-		texts[key] = typography.Replace(text)
+// catalogs has the texts of each language by its code. A language is loaded when it is first used.
+var catalogs = func() map[string]func() *i18n.Catalog {
+	byCode := map[string]func() *i18n.Catalog{}
+	for _, code := range i18n.Languages() {
+		byCode[code] = sync.OnceValue(func() *i18n.Catalog {
+			return i18n.MustLoad(code, i18n.Console, i18n.Phrases).Rewrite(typography.Replace)
+		})
 	}
-	return texts
-}
+	return byCode
+}()
 
 // of chooses the language of a page: that of the person, or what was chosen in this browser, or what it asks for.
 func (ls languages) of(r *http.Request, p *people.Person, cookie string) *language {
@@ -106,13 +95,10 @@ func (ls languages) find(code string) *language {
 
 // say gives a text, with values in the places {1}, {2} and so on.
 func (l *language) say(key string, values ...any) string {
-	text, ok := l.texts[key]
-	if !ok {
+	if !l.texts.Has(key) {
 		panic(fmt.Sprintf("console: there is no text %q in %s", key, l.Code))
 	}
-	for i, v := range values {
-		text = strings.ReplaceAll(text, "{"+strconv.Itoa(i+1)+"}", fmt.Sprint(v))
-	}
+	text, _ := l.texts.Format(key, values...)
 	return text
 }
 
@@ -151,7 +137,7 @@ func (l *language) size(bytes int64) string {
 // did tells what was done. Where there is no detail, a text does not end in the colon before it. What a newer program
 // on another node has noted may have no text yet.
 func (l *language) did(one people.Entry) string {
-	if _, ok := l.texts["did."+string(one.Action)]; !ok {
+	if !l.texts.Has("did." + string(one.Action)) {
 		return string(one.Action)
 	}
 	return strings.TrimRight(l.say("did."+string(one.Action), one.Name, one.Detail), ": \u00a0")

@@ -14,33 +14,8 @@ import (
 	"testing"
 
 	"grange/internal/identity/people"
-	"grange/internal/lib/phrase"
+	"grange/internal/lib/i18n"
 )
-
-func TestLanguagesHaveTheSameTexts(t *testing.T) {
-	all := readLanguages(readAssets(), "The Barn").all
-	place := regexp.MustCompile(`\{\d\}`)
-	for _, l := range all[1:] {
-		for key, text := range all[0].texts {
-			other, ok := l.texts[key]
-			if !ok {
-				t.Errorf("%s has no text %q", l.Code, key)
-				continue
-			}
-			want, got := place.FindAllString(text, -1), place.FindAllString(other, -1)
-			slices.Sort(want)
-			slices.Sort(got)
-			if !slices.Equal(want, got) && key != "date" {
-				t.Errorf("%s, %q: values %v, want %v", l.Code, key, got, want)
-			}
-		}
-		for key := range l.texts {
-			if _, ok := all[0].texts[key]; !ok {
-				t.Errorf("%s has a text %q that %s has not", l.Code, key, all[0].Code)
-			}
-		}
-	}
-}
 
 // constants are those of a type in a package beside this one.
 func constants(t *testing.T, dir, typeName string) (values []string) {
@@ -98,7 +73,10 @@ func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
 	for _, r := range people.Recipes {
 		wanted["where."+r.ID] = true
 	}
-	texts := readLanguages(readAssets(), "The Barn").all[0].texts
+	catalog, texts := i18n.MustLoad("en", i18n.Console, i18n.Phrases), map[string]string{}
+	for _, key := range catalog.Keys() {
+		texts[key] = catalog.Text(key)
+	}
 	for _, key := range operatorTexts(t, texts) {
 		wanted[key] = true
 	}
@@ -118,8 +96,8 @@ func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
 			t.Errorf("there is no text %q", key)
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(texts)) {
-		if !wanted[key] && !strings.HasPrefix(key, phrase.Prefix) { // those have a test of their own
+	for _, key := range i18n.MustLoad("en", i18n.Console).Keys() { // phrases have a test of their own
+		if !wanted[key] {
 			t.Errorf("nothing uses the text %q", key)
 		}
 	}

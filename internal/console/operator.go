@@ -110,7 +110,7 @@ func (v *view) Field(name, label, first string, hint ...string) formField {
 func (v *view) Measured() time.Time { return v.server.o.Now() }
 
 // sayOr is say for a key that is made of what another node tells, which may run a newer program.
-func (l *language) sayOr(key, fallback string) string { return cmp.Or(l.texts[key], fallback) }
+func (l *language) sayOr(key, fallback string) string { return cmp.Or(l.texts.Text(key), fallback) }
 
 // span writes a duration with the one unit that matters.
 func (l *language) span(d time.Duration) string {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"grange/internal/lib/i18n"
 	"grange/internal/lib/phrase"
 )
 
@@ -23,7 +24,7 @@ var phraseMakers = []struct {
 	{regexp.MustCompile(`^v\.of$`), 2, 1},
 }
 
-// The tests of the console hold that other languages have all texts that English has.
+// The tests of i18n hold that other languages have all texts that English has.
 func TestEveryPhraseHasItsTextAndEveryTextIsUsed(t *testing.T) {
 	texts, literals := phrase.English().Texts, map[string]bool{}
 	for _, f := range goFiles(t) {
@@ -39,16 +40,18 @@ func TestEveryPhraseHasItsTextAndEveryTextIsUsed(t *testing.T) {
 				}
 				key, values := stringIn(call.Args[m.key]), len(call.Args)-m.key-1+m.added
 				_, said := phrase.English().Say(phrase.New(key, make([]any, values)...))
-				allUsed := values == 0 || strings.Contains(texts[phrase.Prefix+key], "{"+strconv.Itoa(values))
+				message, _ := texts.Lookup(phrase.Prefix + key)
+				allUsed := values == 0 || message.CountArg == values ||
+					strings.Contains(strings.Join(message.Forms, " "), "{"+strconv.Itoa(values))
 				if key != "" && (!said || !allUsed) {
-					t.Errorf("%s: internal/lib/phrase/en.txt has no text %q with %d values", f.path, key, values)
+					t.Errorf("%s: en/phrases.po has no text %q with %d values", f.path, key, values)
 				}
 			}
 			return true
 		})
 	}
-	for key := range texts {
-		if !literals[key] {
+	for _, key := range texts.Keys() {
+		if !literals[key] && !strings.HasPrefix(key, i18n.CountPrefix) {
 			t.Errorf("nothing uses the text %q", key)
 		}
 	}

@@ -1,14 +1,12 @@
 // Package phrase keeps a sentence as a key and values, so that one node can make it and another one can say it in the
 // language of its reader. Findings and alerts are made of phrases.
 //
-// The English texts are in en.txt. Those of other languages are with the console's texts. Phrases travel between nodes
-// of different versions and are stored: a key keeps the number and the meaning of its values for ever.
+// The texts are in the domain "phrases" of package i18n. Phrases travel between nodes of different versions and are
+// stored: a key keeps the number and the meaning of its values for ever.
 package phrase
 
 import (
-	_ "embed" // for en.txt
 	"fmt"
-	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -16,6 +14,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/dustin/go-humanize"
+
+	"grange/internal/lib/i18n"
 )
 
 // Prefix stands before the key of a phrase in the file of a language.
@@ -103,70 +103,43 @@ func (p *Phrase) Replace(with func(string) string) *Phrase {
 
 // Language is all that is needed to say phrases.
 type Language struct {
-	Texts map[string]string // by Prefix and key
+	Texts *i18n.Catalog // by Prefix and key
 	Count func(int64) string
 	Bytes func(int64) string
 	Day   func(time.Time) string
 }
 
-// EnglishFile has the English texts, in the form that ReadTexts reads.
-//
-//go:embed en.txt
-var EnglishFile string
-
 // English is the language of the command line, the admin API and the logs.
 var English = sync.OnceValue(func() Language {
 	return Language{
-		Texts: ReadTexts(EnglishFile), Count: humanize.Comma,
+		Texts: i18n.MustLoad("en", i18n.Phrases), Count: humanize.Comma,
 		Bytes: func(n int64) string { return humanize.IBytes(uint64(n)) },
 		Day:   func(t time.Time) string { return t.Format("2 January 2006") },
 	}
 })
 
-// ReadTexts reads lines of the form "key = text". Those that begin with "#" are for translators.
-func ReadTexts(file string) map[string]string {
-	texts := make(map[string]string)
-	for line := range strings.Lines(file) {
-		key, text, ok := strings.Cut(line, "=")
-		if ok && !strings.HasPrefix(line, "#") {
-			texts[strings.TrimSpace(key)] = strings.TrimSpace(text)
-		}
-	}
-	return texts
-}
-
-// placeholder is "{1}" for the first value, or "{1|copy|copies}" for the word that goes with its count.
-var placeholder = regexp.MustCompile(`\{[1-9](\|[^|{}]*\|[^|{}]*)?\}`)
-
 // Say puts a phrase into words. It fails if a text or a value is missing, as with a phrase of a newer program.
 func (l Language) Say(p Phrase) (text string, ok bool) {
-	text, ok = l.Texts[Prefix+p.Key]
-	text = placeholder.ReplaceAllStringFunc(text, func(place string) string {
-		i := int(place[1] - '1')
-		if i >= len(p.Values) {
-			ok = false
-			return ""
-		}
-		switch v, forms := p.Values[i], strings.Split(place[:len(place)-1], "|")[1:]; {
-		case len(forms) > 0 && v.Count != nil && *v.Count == 1:
-			return forms[0]
-		case len(forms) > 0:
-			return forms[1]
+	args := make([]any, len(p.Values))
+	valuesKnown := true
+	for i, v := range p.Values {
+		switch {
 		case v.Count != nil:
-			return l.Count(*v.Count)
+			args[i] = i18n.Number{Value: *v.Count, Text: l.Count(*v.Count)}
 		case v.Bytes != nil:
-			return l.Bytes(*v.Bytes)
+			args[i] = l.Bytes(*v.Bytes)
 		case v.Day != nil:
-			return l.Day(*v.Day)
+			args[i] = l.Day(*v.Day)
 		case v.Phrase != nil:
 			inner, known := l.Say(*v.Phrase)
-			ok = ok && known
-			return inner
+			args[i] = inner
+			valuesKnown = valuesKnown && known
 		default:
-			return v.Text
+			args[i] = v.Text
 		}
-	})
-	return text, ok
+	}
+	text, ok = l.Texts.Format(Prefix+p.Key, args...)
+	return text, ok && valuesKnown
 }
 
 // Sentence gives a clause its capital and its full stop.

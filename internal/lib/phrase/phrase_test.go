@@ -4,11 +4,30 @@ import (
 	"encoding/json"
 	"testing"
 	"time"
+
+	"grange/internal/lib/i18n"
 )
 
 func TestAPhraseIsSaidTheSameAfterItsJourney(t *testing.T) {
+	catalog, err := i18n.Parse([]byte(`msgid ""
+msgstr "Plural-Forms: nplurals=2; plural=(n != 1);\n"
+
+msgid "phrase.x"
+msgid_plural "{1}"
+msgstr[0] "{1} copy, {2}"
+msgstr[1] "{1} copies, {2}"
+
+msgid "phrase.hours"
+msgstr "{1} hours"
+
+#~ msgid "phrase.x"
+#~ msgstr "no"
+`))
+	if err != nil {
+		t.Fatal(err)
+	}
 	l := English()
-	l.Texts = ReadTexts(EnglishFile + "phrase.x = {1} {1|copy|copies}, {2}\n# phrase.x = no\n")
+	l.Texts = catalog
 	for want, p := range map[string]Phrase{
 		"1 copy, 2.0 KiB":         New("x", 1, Bytes(2048)),
 		"0 copies, 0 B":           New("x", 0, Bytes(-1)),
