@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/netx/exchange"
 	"grange/internal/store/access"
@@ -46,31 +47,31 @@ func (c *caller) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // journaled says how the journal calls what a route does. Routes about people are not here: package people writes
 // their entries, in the same step as the change.
-var journaled = map[string]people.Action{
-	"POST /v1/invitations":                        people.MachineInvited,
-	"POST /v1/nodes/{node}/accept":                people.MachineAccepted,
-	"POST /v1/nodes/{node}/block":                 people.MachineBlocked,
-	"PATCH /v1/nodes/{node}":                      people.MachineRenamed,
-	"DELETE /v1/nodes/{node}":                     people.MachineForgotten,
-	"POST /v1/nodes/{node}/restart":               people.MachineRestarted,
-	"PATCH /v1/config":                            people.SettingsChanged,
-	"PATCH /v1/layout/nodes/{node}":               people.LayoutStaged,
-	"PUT /v1/layout/copies":                       people.LayoutStaged,
-	"POST /v1/layout/apply":                       people.LayoutApplied,
-	"POST /v1/layout/revert":                      people.LayoutReverted,
-	"POST /v1/buckets":                            people.BucketCreated,
-	"DELETE /v1/buckets/{bucket}":                 people.BucketDeleted,
-	"PUT /v1/buckets/{bucket}/quota":              people.BucketLimited,
-	"PUT /v1/buckets/{bucket}/copies":             people.BucketCopiesChosen,
-	"PUT /v1/buckets/{bucket}/settings/{setting}": people.BucketConfigured,
-	"POST /v1/alerts":                             people.AlertTargetAdded,
-	"DELETE /v1/alerts/{target}":                  people.AlertTargetRemoved,
-	"POST /v1/routes":                             people.RouteSet,
-	"PATCH /v1/routes/{host}":                     people.RouteSet,
-	"DELETE /v1/routes/{host}":                    people.RouteRemoved,
-	"POST /v1/workers/{worker}/pause":             people.WorkerPaused,
-	"POST /v1/workers/{worker}/resume":            people.WorkerResumed,
-	"POST /v1/workers/{worker}/run":               people.WorkerStarted,
+var journaled = map[string]audit.Action{
+	"POST /v1/invitations":                        audit.MachineInvited,
+	"POST /v1/nodes/{node}/accept":                audit.MachineAccepted,
+	"POST /v1/nodes/{node}/block":                 audit.MachineBlocked,
+	"PATCH /v1/nodes/{node}":                      audit.MachineRenamed,
+	"DELETE /v1/nodes/{node}":                     audit.MachineForgotten,
+	"POST /v1/nodes/{node}/restart":               audit.MachineRestarted,
+	"PATCH /v1/config":                            audit.SettingsChanged,
+	"PATCH /v1/layout/nodes/{node}":               audit.LayoutStaged,
+	"PUT /v1/layout/copies":                       audit.LayoutStaged,
+	"POST /v1/layout/apply":                       audit.LayoutApplied,
+	"POST /v1/layout/revert":                      audit.LayoutReverted,
+	"POST /v1/buckets":                            audit.BucketCreated,
+	"DELETE /v1/buckets/{bucket}":                 audit.BucketDeleted,
+	"PUT /v1/buckets/{bucket}/quota":              audit.BucketLimited,
+	"PUT /v1/buckets/{bucket}/copies":             audit.BucketCopiesChosen,
+	"PUT /v1/buckets/{bucket}/settings/{setting}": audit.BucketConfigured,
+	"POST /v1/alerts":                             audit.AlertTargetAdded,
+	"DELETE /v1/alerts/{target}":                  audit.AlertTargetRemoved,
+	"POST /v1/routes":                             audit.RouteSet,
+	"PATCH /v1/routes/{host}":                     audit.RouteSet,
+	"DELETE /v1/routes/{host}":                    audit.RouteRemoved,
+	"POST /v1/workers/{worker}/pause":             audit.WorkerPaused,
+	"POST /v1/workers/{worker}/resume":            audit.WorkerResumed,
+	"POST /v1/workers/{worker}/run":               audit.WorkerStarted,
 }
 
 // carryOut handles a request that was permitted, and notes in the journal what a person changed by it.
@@ -85,7 +86,7 @@ func (s *Server) carryOut(rt route, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	entry := people.Entry{
+	entry := audit.Entry{
 		Action: action, Name: cmp.Or(node, r.PathValue("bucket"), r.PathValue("host"), r.PathValue("target")),
 		Detail: cmp.Or(r.PathValue("setting"), r.PathValue("worker")),
 	}
@@ -104,7 +105,7 @@ func (s *Server) carryOut(rt route, r *http.Request) (any, error) {
 	// Hanging up does not keep anybody out of the journal.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), requestTimeout)
 	defer cancel()
-	if err := s.o.People.Note(ctx, c.by, entry); err != nil { // the change holds all the same
+	if err := s.o.People.AuditLog().Record(ctx, c.by, entry); err != nil { // the change holds all the same
 		s.log.LogAttrs(ctx, slog.LevelError, "a change is missing in the journal", slog.String("by", c.by.Name),
 			slog.String("action", string(action)), slog.String("name", entry.Name), slog.Any("error", err))
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"grange/internal/dns/dnsprovider"
-	"grange/internal/identity/people"
+	"grange/internal/identity/audit"
 	"grange/internal/store/access"
 )
 
@@ -111,8 +111,8 @@ func (s *Server) removeDNSProvider(r *http.Request) (any, error) {
 func (s *Server) auditProvider(r *http.Request, zone, detail string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), requestTimeout)
 	defer cancel()
-	entry := people.Entry{Action: people.DNSZoneChanged, Name: zone, Detail: detail}
-	if err := s.o.People.Note(ctx, operator(r), entry); err != nil {
+	entry := audit.Entry{Action: audit.DNSZoneChanged, Name: zone, Detail: detail}
+	if err := s.o.People.AuditLog().Record(ctx, operator(r), entry); err != nil {
 		s.log.LogAttrs(ctx, slog.LevelError, "a change is missing in the journal", slog.String("by", operator(r).Name),
 			slog.String("action", string(entry.Action)), slog.String("name", zone), slog.Any("error", err))
 	}

@@ -49,7 +49,7 @@ func TestAMemberSeesInTheJournalWhatOperatorsDidToHerKeysAndBuckets(t *testing.T
 			want = append(want, step.entry)
 		}
 	}
-	page, err := w.server.o.People.Journal(ctx, "", ada.ID, 100)
+	page, err := w.server.o.People.AuditLog().Read(ctx, "", ada.ID, 100)
 	must(t, err)
 	var got []string
 	for _, e := range slices.Backward(page.Entries) {

@@ -11,6 +11,7 @@ import (
 
 	"grange/internal/association/vote"
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 )
 
@@ -50,9 +51,8 @@ type People interface {
 	DismissRequest(ctx context.Context, by people.Actor, requestID string) error
 	Rules(ctx context.Context) (people.Rules, error)
 	SetRules(ctx context.Context, by people.Actor, change func(*people.Rules)) (people.Rules, error)
-	Note(ctx context.Context, by people.Actor, entry people.Entry) error
 	SetAssociationKey(ctx context.Context, by people.Actor) (string, error)
-	Journal(ctx context.Context, from, personID string, limit int) (people.JournalPage, error)
+	AuditLog() *audit.Log
 }
 
 // operator is who has the admin token.
@@ -469,9 +469,9 @@ func (s *Server) readJournal(r *http.Request) (any, error) {
 		}
 		personID = p.ID
 	}
-	page, err := s.o.People.Journal(r.Context(), q.After, personID, q.Max)
+	page, err := s.o.People.AuditLog().Read(r.Context(), q.After, personID, q.Max)
 	if page.Entries == nil {
-		page.Entries = []people.Entry{}
+		page.Entries = []audit.Entry{}
 	}
 	return Journal{page.Entries, page.Next}, err
 }

@@ -3,7 +3,7 @@ package admin
 import (
 	"time"
 
-	"grange/internal/identity/people"
+	"grange/internal/identity/audit"
 )
 
 // Person is a member of the association.
@@ -150,6 +150,6 @@ type RecoveryKey struct {
 
 // Journal is a part of the journal of rights, the latest entry first.
 type Journal struct {
-	Entries []people.Entry `json:"entries"`
-	Next    string         `json:"next,omitempty"`
+	Entries []audit.Entry `json:"entries"`
+	Next    string        `json:"next,omitempty"`
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 )
 
@@ -38,8 +39,8 @@ func (t *Step) Journal(by people.Actor) {
 func (s *Service) deliver(ctx context.Context, prefix string) error {
 	notes, err := recordsUnder[journalNote](ctx, s, prefix)
 	for key, n := range notes {
-		entry := people.Entry{Action: people.RegisterChanged, Detail: strings.Join(n.Parties, " ")}
-		if err := s.People.Note(ctx, n.By, entry); err != nil {
+		entry := audit.Entry{Action: audit.RegisterChanged, Detail: strings.Join(n.Parties, " ")}
+		if err := s.People.AuditLog().Record(ctx, n.By, entry); err != nil {
 			return err
 		}
 		err = errors.Join(err, s.deleteRecord(ctx, key))

@@ -13,6 +13,7 @@ import (
 	"grange/internal/association/books"
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/replica"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/lib/id"
 	"grange/internal/lib/phrase"
@@ -41,10 +42,10 @@ func (b *barn) apply(p *people.Person, c association.Contact) string {
 }
 
 func (b *barn) journal() (lines []string) {
-	page, err := b.People.Journal(b.t.Context(), "", "", 100)
+	page, err := b.People.AuditLog().Read(b.t.Context(), "", "", 100)
 	b.Must(err)
 	for _, e := range page.Entries {
-		if e.Action == people.RegisterChanged {
+		if e.Action == audit.RegisterChanged {
 			lines = append(lines, e.By.Name+": "+e.Detail)
 		}
 	}

@@ -24,6 +24,7 @@ import (
 
 	"grange/internal/calendar/ical"
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/lib/phrase"
 	"grange/internal/mail/mta"
@@ -197,7 +198,7 @@ func (s *Service) May(by people.Actor, action access.Action) error {
 
 // amend is for administrators, and for those who may do the action.
 func (s *Service) amend(
-	ctx context.Context, by people.Actor, action access.Action, entry people.Entry, edit func(*Settings) error,
+	ctx context.Context, by people.Actor, action access.Action, entry audit.Entry, edit func(*Settings) error,
 ) error {
 	return s.People.Amend(ctx, by, func(a *people.Amendment) error {
 		settings, revision, err := s.settingsIn(a.View)
@@ -216,7 +217,7 @@ func (s *Service) amend(
 
 // Turn has an administrator show or hide the service. Nothing is deleted.
 func (s *Service) Turn(ctx context.Context, by people.Actor, on bool) error {
-	return s.amend(ctx, by, access.PeopleManage, people.Entry{Action: people.AffairsChanged}, func(s *Settings) error {
+	return s.amend(ctx, by, access.PeopleManage, audit.Entry{Action: audit.AffairsChanged}, func(s *Settings) error {
 		s.On = on
 		return nil
 	})
@@ -225,9 +226,9 @@ func (s *Service) Turn(ctx context.Context, by people.Actor, on bool) error {
 // Appoint has an administrator give an office to a person, or take it from her.
 func (s *Service) Appoint(ctx context.Context, by people.Actor, p *people.Person, office Office, holds bool) error {
 	const most = 20
-	entry := people.Entry{Action: people.OfficeTaken, Person: p.ID, Name: p.Name, Detail: string(office)}
+	entry := audit.Entry{Action: audit.OfficeTaken, Person: p.ID, Name: p.Name, Detail: string(office)}
 	if holds {
-		entry.Action = people.OfficeGiven
+		entry.Action = audit.OfficeGiven
 	}
 	return s.amend(ctx, by, access.PeopleManage, entry, func(s *Settings) error {
 		holders := slices.DeleteFunc(s.Officers[office], func(id string) bool { return id == p.ID })
@@ -255,7 +256,7 @@ func (s *Service) SetProfile(ctx context.Context, by people.Actor, p Profile) er
 	if err != nil {
 		return err
 	}
-	entry := people.Entry{Action: people.AffairsChanged}
+	entry := audit.Entry{Action: audit.AffairsChanged}
 	return s.amend(ctx, by, access.AssociationKeepRegister, entry, func(s *Settings) error {
 		s.Profile = p
 		return nil

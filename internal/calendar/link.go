@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/store/record"
 )
@@ -73,7 +74,7 @@ func (h *Home) NewLink(ctx context.Context, title string, busyOnly bool, calenda
 		})
 		a.Set(prefix+hashed(code), record.Encode(&l), 0)
 		for _, c := range calendars {
-			a.Note(c.journal(people.CalendarLinked, ""))
+			a.Note(c.journal(audit.CalendarLinked, ""))
 			err = cmp.Or(err, editSharing(a, c.place(), func(s *sharing) error {
 				s.Links = append(s.Links, hashed(code))
 				return nil

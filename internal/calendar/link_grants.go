@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 )
 
@@ -47,7 +48,7 @@ func (s *Service) linkGrants(_ context.Context, p *people.Person) (all []people.
 // revokeLink ends a link of its maker for whoever may do that.
 func (s *Service) revokeLink(ctx context.Context, by people.Actor, maker *people.Person, linkID string) error {
 	err := s.o.People.Amend(ctx, by, func(a *people.Amendment) error {
-		a.Note(people.Entry{Action: people.CalendarLinkRevoked, Person: maker.ID, Name: maker.Name})
+		a.Note(audit.Entry{Action: audit.CalendarLinkRevoked, Person: maker.ID, Name: maker.Name})
 		return dropLink(a, maker.ID, linkID)
 	})
 	if err != nil {

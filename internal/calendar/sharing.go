@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/lib/panics"
 	"grange/internal/store/record"
@@ -171,15 +172,15 @@ func editSharing(a *people.Amendment, place string, edit func(*sharing) error) e
 func (c *Collection) place() string { return c.Owner.ID + "/" + c.ID }
 
 // journal is an entry about a collection. It does not tell its title: administrators read it.
-func (c *Collection) journal(did people.Action, more string) people.Entry {
-	e := people.Entry{Action: did, Person: c.Owner.ID, Name: c.Owner.Name, Detail: c.OwnName + more}
+func (c *Collection) journal(did audit.Action, more string) audit.Entry {
+	e := audit.Entry{Action: did, Person: c.Owner.ID, Name: c.Owner.Name, Detail: c.OwnName + more}
 	if c.Owner.IsGroup() {
 		e.Person, e.Group = "", c.Owner.ID
 	}
 	return e
 }
 
-func (c *Collection) amendSharing(ctx context.Context, e people.Entry, edit func(*sharing) error) error {
+func (c *Collection) amendSharing(ctx context.Context, e audit.Entry, edit func(*sharing) error) error {
 	return c.home.amend(ctx, func(a *people.Amendment) error {
 		a.Note(e)
 		return editSharing(a, c.place(), edit)
@@ -237,7 +238,7 @@ func (c *Collection) Share(ctx context.Context, name string, r Right) error {
 	if err != nil {
 		return err
 	}
-	did := map[Right]people.Action{Read: people.CollectionReadable, Write: people.CollectionWritable}[r]
+	did := map[Right]audit.Action{Read: audit.CollectionReadable, Write: audit.CollectionWritable}[r]
 	return c.amendSharing(ctx, c.journal(did, " → "+to.Name), func(s *sharing) error {
 		if before, ok := s.Grants[to.ID]; ok {
 			since = before.Since
@@ -248,7 +249,7 @@ func (c *Collection) Share(ctx context.Context, name string, r Right) error {
 }
 
 func (c *Collection) takeBack(ctx context.Context, from Owner) error {
-	return c.amendSharing(ctx, c.journal(people.CollectionUnshared, " → "+from.Name), func(s *sharing) error {
+	return c.amendSharing(ctx, c.journal(audit.CollectionUnshared, " → "+from.Name), func(s *sharing) error {
 		if _, ok := s.Grants[from.ID]; !ok {
 			return ErrDenied
 		}
@@ -266,7 +267,7 @@ func (c *Collection) unshare(ctx context.Context) error {
 	if shared, err := c.home.s.sharingOf(c.Owner.ID, c.ID); err != nil || shared.isEmpty() {
 		return err
 	}
-	return c.amendSharing(ctx, c.journal(people.CollectionUnshared, ""), func(s *sharing) error {
+	return c.amendSharing(ctx, c.journal(audit.CollectionUnshared, ""), func(s *sharing) error {
 		s.Public, s.Links = false, nil
 		maps.DeleteFunc(s.Grants, func(to string, _ grant) bool { return to != c.Owner.ID }) // that one restricts
 		return nil
@@ -305,9 +306,9 @@ func (c *Collection) Publish(ctx context.Context, public bool) error {
 	if c.Kind != Calendar || c.Right != Own {
 		return ErrDenied
 	}
-	did := people.CalendarUnpublished
+	did := audit.CalendarUnpublished
 	if public {
-		did = people.CalendarPublished
+		did = audit.CalendarPublished
 		if _, err := c.unlock(ctx); err != nil {
 			return err
 		}

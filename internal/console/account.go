@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 )
 
@@ -65,7 +66,7 @@ const journalMax = 50
 
 // journalPage is a part of the journal.
 type journalPage struct {
-	people.JournalPage
+	audit.Page
 	All bool // it is about everybody
 }
 
@@ -74,7 +75,7 @@ func showOwnJournal(c *call) error { return c.journal(c.person().ID) }
 func showJournal(c *call) error { return c.journal("") }
 
 func (c *call) journal(personID string) error {
-	page, err := c.server.o.People.Journal(c.ctx, c.r.URL.Query().Get("from"), personID, journalMax)
+	page, err := c.server.o.People.AuditLog().Read(c.ctx, c.r.URL.Query().Get("from"), personID, journalMax)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/lib/i18n"
 )
@@ -136,7 +137,7 @@ func (l *language) size(bytes int64) string {
 
 // did tells what was done. Where there is no detail, a text does not end in the colon before it. What a newer program
 // on another node has noted may have no text yet.
-func (l *language) did(one people.Entry) string {
+func (l *language) did(one audit.Entry) string {
 	if !l.texts.Has("did." + string(one.Action)) {
 		return string(one.Action)
 	}

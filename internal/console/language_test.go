@@ -54,7 +54,7 @@ func constants(t *testing.T, dir, typeName string) (values []string) {
 func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
 	wanted := map[string]bool{}
 	for prefix, values := range map[string][]string{
-		"refused.": constants(t, "../identity/people", "Code"), "did.": constants(t, "../identity/people", "Action"),
+		"refused.": constants(t, "../identity/people", "Code"), "did.": constants(t, "../identity/audit", "Action"),
 		"purpose.": constants(t, "../identity/people", "Purpose"), "field.": constants(t, ".", "Field"),
 		"role.": constants(t, "../mail/mailbox", "Role"), "rule.": constants(t, "../mail/mailbox/filter", "Field"),
 		"import.": constants(t, "../mail/mailbox/migrate", "State"),

@@ -13,6 +13,7 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/dns/dnszone"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/mail/mailbox"
 	"grange/internal/mail/mta"
@@ -132,9 +133,9 @@ func TestABucketIsMadeLimitedAndDeletedInHerName(t *testing.T) {
 	b.want("another name", b.post(at+"?do=delete", "confirm", "films"), 422, at+"?do=delete", "does not match")
 	b.want("its name", b.post(at+"?do=delete", "confirm", "letters"), 200, "/buckets", "Deleted.")
 	b.want("afterwards", b.get(at), 404, at, "")
-	journal, err := w.people.Journal(t.Context(), "", "", 2)
+	journal, err := w.people.AuditLog().Read(t.Context(), "", "", 2)
 	w.must(err)
-	for i, action := range []people.Action{people.BucketDeleted, people.BucketLimited} {
+	for i, action := range []audit.Action{audit.BucketDeleted, audit.BucketLimited} {
 		if e := journal.Entries[i]; e.Action != action || e.Name != "letters" || e.By.Person != w.ada.ID {
 			t.Errorf("got %+v, want %q of letters by ada", e, action)
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 )
 
@@ -42,7 +43,7 @@ type personPage struct {
 	*people.Person
 	Groups  []*people.Group
 	By      string // who invited her; "": an operator did
-	Journal people.JournalPage
+	Journal audit.Page
 	Ends    time.Time // when the things of somebody who has left are deleted
 	Grants  grantList
 }
@@ -66,7 +67,7 @@ func showPerson(c *call) error {
 		return err
 	}
 	p.Ends = rules.Ends(one.Since)
-	if p.Journal, err = s.Journal(c.ctx, "", one.ID, journalMax); err != nil {
+	if p.Journal, err = s.AuditLog().Read(c.ctx, "", one.ID, journalMax); err != nil {
 		return err
 	}
 	if p.Grants, err = c.grantList(one, "/people/"+one.ID, anyGrant); err != nil {

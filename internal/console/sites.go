@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"grange/internal/files"
-	"grange/internal/identity/people"
+	"grange/internal/identity/audit"
 	"grange/internal/lib/panics"
 	"grange/internal/netx/dnscheck"
 	"grange/internal/store/access"
@@ -81,8 +81,8 @@ func ofSite(action access.Action, handle func(*call, permitted) error) func(*cal
 				return c.askLogin("again")
 			}
 			// First, so that no change of another's site is missing in the journal, whatever happens then.
-			entry := people.Entry{Action: people.BucketConfigured, Name: one.Bucket.Name, Detail: "site " + c.route.do}
-			if err := c.server.o.People.Note(c.ctx, c.actor(), entry); err != nil {
+			entry := audit.Entry{Action: audit.BucketConfigured, Name: one.Bucket.Name, Detail: "site " + c.route.do}
+			if err := c.server.o.People.AuditLog().Record(c.ctx, c.actor(), entry); err != nil {
 				return err
 			}
 		}

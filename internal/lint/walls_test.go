@@ -42,7 +42,7 @@ var house = []tier{
 	{
 		name: "services",
 		packages: "web/site web/hostname files identity/people mail/mailbox mail/mta calendar association ops/backup " +
-			"ops/alert ops/health dns/dnszone dns/dnsprovider",
+			"ops/alert ops/health dns/dnszone dns/dnsprovider identity/audit",
 		callsStore: true,
 	},
 	{name: "the store", packages: "store"},

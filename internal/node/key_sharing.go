@@ -16,6 +16,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/diskspace"
 	"grange/internal/cluster/membership"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/lib/id"
 	"grange/internal/lib/seal"
@@ -50,8 +51,8 @@ func (n *node) releaseKeys(ctx context.Context, to id.Node, a membership.Applica
 	if n.state.Load() != nil {
 		return nil, membership.ErrWaiting // the audit log is not open, and the applicant asks again
 	}
-	entry := people.Entry{Action: people.MachineGivenKeys, Name: a.Name, Detail: to.String()}
-	if err := n.people.Note(ctx, people.Actor{Name: "node " + n.dir.node.Short()}, entry); err != nil {
+	entry := audit.Entry{Action: audit.MachineGivenKeys, Name: a.Name, Detail: to.String()}
+	if err := n.people.AuditLog().Record(ctx, people.Actor{Name: "node " + n.dir.node.Short()}, entry); err != nil {
 		n.log.LogAttrs(ctx, slog.LevelWarn, "the encryption keys are not sent yet: the audit log cannot be written",
 			slog.String("node", to.Short()), slog.Any("error", err))
 		return nil, membership.ErrWaiting

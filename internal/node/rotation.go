@@ -178,7 +178,7 @@ func (n *node) resealSecrets(ctx context.Context) (sealed int, err error) {
 	if slices.ContainsFunc(members.answered(), func(node string) bool { return !members[node].CanRead(own) }) {
 		return 0, nil // the status names that node
 	}
-	if err := n.people.PinJournal(ctx); err != nil {
+	if err := n.people.AuditLog().Pin(ctx); err != nil {
 		return 0, fmt.Errorf("keep the order of the audit log: %w", err)
 	}
 	return n.catalog.Reseal(ctx)

@@ -10,6 +10,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/dns/dnszone/zonefile"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/store/record"
 )
@@ -64,7 +65,7 @@ func (s *Service) editRecords(
 		}
 		value, err := encodeRecords(own)
 		e.Set(recordsSetting+z.Name, value, revision)
-		e.Note(people.Entry{Action: people.DNSZoneChanged, Name: z.Name, Detail: fmt.Sprintf("%.200s", detail)})
+		e.Note(audit.Entry{Action: audit.DNSZoneChanged, Name: z.Name, Detail: fmt.Sprintf("%.200s", detail)})
 		return err
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/dns/dnszone/authority"
 	"grange/internal/dns/dnszone/zonefile"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/lib/format"
 	"grange/internal/store/record"
@@ -141,7 +142,7 @@ func (s *Service) AddZone(ctx context.Context, by people.Actor, domain string, o
 		}
 		added.ServerDomain = cmp.Or(added.ServerDomain, name)
 		e.Set(zoneSetting+name, record.Encode(&added), 0)
-		e.Note(people.Entry{Action: people.DNSZoneAdded, Name: name})
+		e.Note(audit.Entry{Action: audit.DNSZoneAdded, Name: name})
 		return nil
 	})
 }
@@ -217,7 +218,7 @@ func (s *Service) ChangeZone(ctx context.Context, by people.Actor, domain string
 			return err
 		}
 		detail := fmt.Sprintf("ns-*.%s, DNSSEC %t", z.ServerDomain, z.SigningKey != nil)
-		e.Note(people.Entry{Action: people.DNSZoneChanged, Name: z.Name, Detail: detail})
+		e.Note(audit.Entry{Action: audit.DNSZoneChanged, Name: z.Name, Detail: detail})
 		return nil
 	})
 }
@@ -239,7 +240,7 @@ func (s *Service) RemoveZone(ctx context.Context, by people.Actor, domain string
 		if revision != 0 {
 			e.Set(recordsSetting+z.Name, nil, revision)
 		}
-		e.Note(people.Entry{Action: people.DNSZoneRemoved, Name: z.Name})
+		e.Note(audit.Entry{Action: audit.DNSZoneRemoved, Name: z.Name})
 		*z = Zone{}
 		return err
 	})
@@ -267,7 +268,7 @@ func (s *Service) AddSecondary(
 			return refuse("a zone has at most %d secondaries", maxSecondaries)
 		}
 		z.Secondaries = append(z.Secondaries, added)
-		e.Note(people.Entry{Action: people.DNSZoneChanged, Name: z.Name, Detail: "+ secondary " + host})
+		e.Note(audit.Entry{Action: audit.DNSZoneChanged, Name: z.Name, Detail: "+ secondary " + host})
 		return nil
 	})
 }
@@ -284,7 +285,7 @@ func (s *Service) RemoveSecondary(ctx context.Context, by people.Actor, domain, 
 			return fmt.Errorf("%w: the secondary %s of %s", ErrNotFound, host, z.Name)
 		}
 		z.Secondaries = slices.Delete(z.Secondaries, i, i+1)
-		e.Note(people.Entry{Action: people.DNSZoneChanged, Name: z.Name, Detail: "- secondary " + host})
+		e.Note(audit.Entry{Action: audit.DNSZoneChanged, Name: z.Name, Detail: "- secondary " + host})
 		return nil
 	})
 }

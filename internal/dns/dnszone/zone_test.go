@@ -13,7 +13,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/catalog/catalogpb"
-	"grange/internal/identity/people"
+	"grange/internal/identity/audit"
 	"grange/internal/lib/id"
 )
 
@@ -43,9 +43,9 @@ func TestARemovedZoneLeavesNothingButItsAuditLog(t *testing.T) {
 	w.add("x.example.site TXT secret")
 	w.Must(w.RemoveZone(t.Context(), operator, "example.site"))
 	w.want("blog.example.site A")
-	journal, err := w.People.Journal(t.Context(), "", "", 2)
+	journal, err := w.People.AuditLog().Read(t.Context(), "", "", 2)
 	w.Must(err)
-	if e := journal.Entries; e[0].Action != people.DNSZoneRemoved || e[1].Detail != `+ x.example.site TXT "secret"` {
+	if e := journal.Entries; e[0].Action != audit.DNSZoneRemoved || e[1].Detail != `+ x.example.site TXT "secret"` {
 		t.Errorf("the audit log has %+v", e)
 	}
 	w.addZone("example.site")

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
-	"grange/internal/store/record"
 )
 
 // The methods here are those of the catalog, with an entry in the journal in the same step. They return the catalog's
@@ -28,7 +28,7 @@ func (s *People) ImportAccessKey(
 	ctx context.Context, by Actor, keyID, secret string, o catalog.KeyOptions,
 ) (catalog.AccessKey, error) {
 	var account catalog.Account
-	c, err := s.journaled(ctx, by, AccessKeyCreated, func(v catalog.View) (catalog.Account, string, error) {
+	c, err := s.journaled(ctx, by, audit.AccessKeyCreated, func(v catalog.View) (catalog.Account, string, error) {
 		var given catalog.KeyUpdate
 		if o.Narrowed || len(o.Scope) > 0 {
 			given.Scope = &o.Scope
@@ -62,7 +62,7 @@ func (s *People) ImportAccessKey(
 func (s *People) UpdateAccessKey(
 	ctx context.Context, by Actor, keyID string, u catalog.KeyUpdate,
 ) (catalog.AccessKey, error) {
-	c, err := s.journaled(ctx, by, AccessKeyChanged, aboutKey(keyID, u))
+	c, err := s.journaled(ctx, by, audit.AccessKeyChanged, aboutKey(keyID, u))
 	if err != nil {
 		return catalog.AccessKey{}, err
 	}
@@ -72,7 +72,9 @@ func (s *People) UpdateAccessKey(
 // RotateAccessKey draws a new secret for a key.
 func (s *People) RotateAccessKey(ctx context.Context, by Actor, keyID string) (catalog.AccessKey, error) {
 	var account catalog.Account
-	c, err := s.journaled(ctx, by, AccessKeyRotated, func(v catalog.View) (_ catalog.Account, detail string, err error) {
+	c, err := s.journaled(ctx, by, audit.AccessKeyRotated, func(
+		v catalog.View,
+	) (_ catalog.Account, detail string, err error) {
 		account, detail, err = aboutKey(keyID, catalog.KeyUpdate{})(v)
 		return account, detail, err
 	})
@@ -87,7 +89,7 @@ func (s *People) RotateAccessKey(ctx context.Context, by Actor, keyID string) (c
 
 // DeleteAccessKey removes an access key and all that was granted to it.
 func (s *People) DeleteAccessKey(ctx context.Context, by Actor, keyID string) error {
-	c, err := s.journaled(ctx, by, AccessKeyDeleted, aboutKey(keyID, catalog.KeyUpdate{}))
+	c, err := s.journaled(ctx, by, audit.AccessKeyDeleted, aboutKey(keyID, catalog.KeyUpdate{}))
 	if err == nil {
 		c, err = s.withIssuer(ctx, c, by, keyID, catalog.Account{})
 	}
@@ -99,7 +101,7 @@ func (s *People) DeleteAccessKey(ctx context.Context, by Actor, keyID string) er
 
 // GrantBucket gives a key rights on a bucket.
 func (s *People) GrantBucket(ctx context.Context, by Actor, b id.Bucket, keyID string, r catalog.Rights) error {
-	c, err := s.journaled(ctx, by, BucketGranted, aboutGrant(b, keyID, r))
+	c, err := s.journaled(ctx, by, audit.BucketGranted, aboutGrant(b, keyID, r))
 	if err != nil {
 		return err
 	}
@@ -108,7 +110,7 @@ func (s *People) GrantBucket(ctx context.Context, by Actor, b id.Bucket, keyID s
 
 // RevokeBucket takes rights on a bucket away from a key.
 func (s *People) RevokeBucket(ctx context.Context, by Actor, b id.Bucket, keyID string, r catalog.Rights) error {
-	c, err := s.journaled(ctx, by, BucketRevoked, aboutGrant(b, keyID, r))
+	c, err := s.journaled(ctx, by, audit.BucketRevoked, aboutGrant(b, keyID, r))
 	if err != nil {
 		return err
 	}
@@ -117,7 +119,7 @@ func (s *People) RevokeBucket(ctx context.Context, by Actor, b id.Bucket, keyID 
 
 // CreateUser makes an S3 user in an account.
 func (s *People) CreateUser(ctx context.Context, by Actor, a id.Account, name string) (catalog.User, error) {
-	c, err := s.journaled(ctx, by, UserCreated, aboutAccount(a, name))
+	c, err := s.journaled(ctx, by, audit.UserCreated, aboutAccount(a, name))
 	if err != nil {
 		return catalog.User{}, err
 	}
@@ -126,7 +128,7 @@ func (s *People) CreateUser(ctx context.Context, by Actor, a id.Account, name st
 
 // DeleteUser removes an S3 user and its policies.
 func (s *People) DeleteUser(ctx context.Context, by Actor, a id.Account, name string) error {
-	c, err := s.journaled(ctx, by, UserDeleted, aboutAccount(a, name))
+	c, err := s.journaled(ctx, by, audit.UserDeleted, aboutAccount(a, name))
 	if err != nil {
 		return err
 	}
@@ -137,9 +139,9 @@ func (s *People) DeleteUser(ctx context.Context, by Actor, a id.Account, name st
 func (s *People) SetUserPolicy(
 	ctx context.Context, by Actor, a id.Account, user, name string, document []byte,
 ) (catalog.User, error) {
-	action := UserPolicySet
+	action := audit.UserPolicySet
 	if document == nil {
-		action = UserPolicyDeleted
+		action = audit.UserPolicyDeleted
 	}
 	c, err := s.journaled(ctx, by, action, aboutAccount(a, user+"/"+name))
 	if err != nil {
@@ -151,7 +153,7 @@ func (s *People) SetUserPolicy(
 // Audited returns a client of the catalog for one change about an account, which writes its entry in the audit log in
 // the same step.
 func (s *People) Audited(
-	ctx context.Context, by Actor, action Action, account id.Account, detail string,
+	ctx context.Context, by Actor, action audit.Action, account id.Account, detail string,
 ) (*catalog.Client, error) {
 	return s.journaled(ctx, by, action, aboutAccount(account, detail))
 }
@@ -164,7 +166,7 @@ const detailMax = 2000
 
 // journaled returns a client of the catalog for one change, which writes an entry with it. A gateway may not write to
 // the journal, and a cluster that is being upgraded has none yet: there the change is made without an entry.
-func (s *People) journaled(ctx context.Context, by Actor, action Action, about topic) (*catalog.Client, error) {
+func (s *People) journaled(ctx context.Context, by Actor, action audit.Action, about topic) (*catalog.Client, error) {
 	v, err := s.o.Catalog.Read(ctx)
 	if err != nil {
 		return nil, err
@@ -183,11 +185,8 @@ func (s *People) journaled(ctx context.Context, by Actor, action Action, about t
 	if err != nil {
 		return nil, err
 	}
-	entry := Entry{
-		ID: "000" + newID(), Time: s.o.Now().UTC().Truncate(time.Second), By: by, Action: action,
-		Person: whose.Person, Group: whose.Group, Name: a.Name, Detail: detail,
-	}
-	return s.o.Catalog.With(catalog.SettingChange{Name: journalSetting + entry.ID, Value: record.Encode(&entry)}), nil
+	entry := audit.Entry{Action: action, Person: whose.Person, Group: whose.Group, Name: a.Name, Detail: detail}
+	return s.o.Catalog.With(entry.Pending(by, s.o.Now(), 0)), nil
 }
 
 // ownerOfAccount is the person or group whose account it is, if there is one.

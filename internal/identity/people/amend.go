@@ -5,51 +5,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
-)
-
-// What is done about mail.
-const (
-	MailDomainAdded    Action = "mail domain added"
-	MailDomainChanged  Action = "mail domain changed"
-	MailDomainRemoved  Action = "mail domain removed"
-	MailAddressAdded   Action = "mail address added"
-	MailAddressChanged Action = "mail address changed"
-	MailAddressRemoved Action = "mail address removed"
-	MailLimitsSet      Action = "mail limits set"
-	SendingStopped     Action = "sending stopped"
-	SendingResumed     Action = "sending resumed"
-)
-
-// What is done about sites.
-const (
-	SiteDomainAdded   Action = "site domain added"
-	SiteDomainRemoved Action = "site domain removed"
-)
-
-// What is done about DNS.
-const (
-	DNSZoneAdded   Action = "dns zone added"
-	DNSZoneChanged Action = "dns zone changed"
-	DNSZoneRemoved Action = "dns zone removed"
-)
-
-// What is done about calendars and address books.
-const (
-	CollectionReadable  Action = "collection shared to read"
-	CollectionWritable  Action = "collection shared to write"
-	CollectionUnshared  Action = "collection unshared"
-	CalendarPublished   Action = "calendar published"
-	CalendarUnpublished Action = "calendar unpublished"
-	CalendarLinked      Action = "calendar link created"
-	CalendarLinkRevoked Action = "calendar link revoked"
-)
-
-// What is done about the association's own affairs.
-const (
-	AffairsChanged  Action = "affairs changed"
-	OfficeGiven     Action = "office given"
-	OfficeTaken     Action = "office taken"
-	RegisterChanged Action = "register changed"
+	"grange/internal/identity/audit"
 )
 
 // Why something about mail is refused.
@@ -74,8 +30,8 @@ func (a *Amendment) Set(name string, value []byte, revision uint64) {
 	a.edit.set(name, value, revision)
 }
 
-// Note adds an entry to the journal.
-func (a *Amendment) Note(entry Entry) { a.edit.note(entry) }
+// Note adds an entry to the audit log.
+func (a *Amendment) Note(entry audit.Entry) { a.edit.note(entry) }
 
 // Amend writes what f sets and notes, together or not at all. f is called again when others came before.
 func (s *People) Amend(ctx context.Context, by Actor, f func(*Amendment) error) error {

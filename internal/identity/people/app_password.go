@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"grange/internal/identity/audit"
 	"grange/internal/store/record"
 )
 
@@ -70,7 +71,7 @@ func (s *People) CreateAppPassword(
 		if private != nil {
 			p.seal(byAppPassword+made.ID, secret, private)
 		}
-		e.note(Entry{Action: AppPasswordCreated, Person: p.ID, Name: p.Name, Detail: name})
+		e.note(audit.Entry{Action: audit.AppPasswordCreated, Person: p.ID, Name: p.Name, Detail: name})
 		return nil
 	})
 	return made, text, err
@@ -83,9 +84,9 @@ func (s *People) DeleteAppPassword(ctx context.Context, by Actor, personID, appI
 		if i < 0 {
 			return ErrNotFound
 		}
-		entry := Entry{Action: AppPasswordDeleted, Person: p.ID, Name: p.Name, Detail: p.AppPasswords[i].Name}
+		entry := audit.Entry{Action: audit.AppPasswordDeleted, Person: p.ID, Name: p.Name, Detail: p.AppPasswords[i].Name}
 		if key := p.AppPasswords[i].Fingerprint(); key != "" {
-			entry.Action, entry.Detail = SSHKeyDeleted, key
+			entry.Action, entry.Detail = audit.SSHKeyDeleted, key
 		}
 		e.note(entry)
 		p.AppPasswords = slices.Delete(slices.Clone(p.AppPasswords), i, i+1)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"grange/internal/identity/audit"
 	"grange/internal/store/record"
 )
 
@@ -45,7 +46,7 @@ func (s *People) SetAssociationKey(ctx context.Context, by Actor) (private strin
 			return err
 		}
 		e.set(associationSetting, record.Encode(&AssociationKey{pair.KEM, pair.Public, e.now}), revision)
-		e.note(Entry{Action: RecoveryKeySet})
+		e.note(audit.Entry{Action: audit.RecoveryKeySet})
 		return nil
 	})
 	return inGroups(associationKeyMark+onPaper.EncodeToString(raw), 5), err

@@ -11,8 +11,6 @@ import (
 // Bucket is the name of the one in which all this is that grows with use.
 const Bucket = catalog.SystemBucket + "people"
 
-const journalPartition = "journal"
-
 // items are those of one partition.
 func (s *People) items(ctx context.Context, partition string) (record.Partition, error) {
 	b, err := s.o.Store.SystemBucket(ctx, Bucket)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/store/record"
 )
 
@@ -169,7 +170,7 @@ func (s *People) CreateClient(
 		}
 		c.Created = e.now
 		e.set(clientSetting+c.ID, record.Encode(c), 0)
-		e.note(Entry{Action: ClientCreated, Name: c.Name, Detail: c.ID})
+		e.note(audit.Entry{Action: audit.ClientCreated, Name: c.Name, Detail: c.ID})
 		return nil
 	})
 	return c, secret, err
@@ -212,7 +213,7 @@ func (s *People) changeClient(
 			return err
 		}
 		e.set(clientSetting+c.ID, record.Encode(c), c.revision)
-		e.note(Entry{Action: ClientChanged, Name: c.Name, Detail: c.ID})
+		e.note(audit.Entry{Action: audit.ClientChanged, Name: c.Name, Detail: c.ID})
 		return nil
 	})
 	return c, err
@@ -226,7 +227,7 @@ func (s *People) DeleteClient(ctx context.Context, by Actor, clientID string) er
 			return err
 		}
 		e.set(clientSetting+c.ID, nil, c.revision)
-		e.note(Entry{Action: ClientDeleted, Name: c.Name, Detail: c.ID})
+		e.note(audit.Entry{Action: audit.ClientDeleted, Name: c.Name, Detail: c.ID})
 		return nil
 	})
 }

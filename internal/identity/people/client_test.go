@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 )
 
@@ -105,11 +106,11 @@ func TestClientsAreChangedAndDeleted(t *testing.T) {
 	if all, err := w.Clients(t.Context()); err != nil || len(all) != 0 {
 		t.Errorf("after the deletion there are %d clients, %v", len(all), err)
 	}
-	journal, err := w.Journal(t.Context(), "", "", 2)
+	journal, err := w.AuditLog().Read(t.Context(), "", "", 2)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if e := journal.Entries; e[0].Action != people.ClientDeleted || e[1].Action != people.ClientChanged {
+	if e := journal.Entries; e[0].Action != audit.ClientDeleted || e[1].Action != audit.ClientChanged {
 		t.Errorf("journal: %+v", e)
 	}
 }

@@ -5,7 +5,7 @@
 //
 // Persons, groups and invitations are settings of the catalog, below [catalog.PeopleSettings]: every node has them, and
 // a change of one holds everywhere as soon as it is acknowledged. What grows with use is items of the bucket "_people":
-// sessions, when something was last used, the journal. Both are sealed with the cluster's key, where there is one.
+// sessions, when something was last used, the audit log. Both are sealed with the cluster's key, where there is one.
 //
 //	secret/people/person/ID          Person
 //	secret/people/group/ID           Group
@@ -14,10 +14,9 @@
 //	secret/people/invitation/HASH    Invitation, by the hash of its code
 //	secret/people/client/ID          Client
 //	ticket/ID                        that a Ticket was used
-//	people/journal/ID                an Entry of the journal on its way into the bucket
 //
 // All that belongs to one change is one [catalog.Batch]: a person without her name, or a right without its entry in the
-// journal, is never there.
+// audit log (package audit), is never there.
 //
 // # Keys
 //

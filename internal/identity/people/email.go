@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 )
 
 // HostedAddresses are the mail addresses at the cluster's own domains.
@@ -78,7 +79,7 @@ func (s *People) ConfirmEmail(ctx context.Context, by Actor, proof string) error
 			return refuse(InvitationEnded, "this link is for another address: ask for another one")
 		}
 		p.EmailVouched = true
-		e.note(Entry{Action: EmailConfirmed, Person: p.ID, Name: p.Name})
+		e.note(audit.Entry{Action: audit.EmailConfirmed, Person: p.ID, Name: p.Name})
 		return nil
 	})
 	return err

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 )
 
 // Erase forgets somebody who is leaving: first the key by which anything that was sealed to her could be read, then her
@@ -26,7 +27,7 @@ func (s *People) Erase(ctx context.Context, by Actor, personID string) error {
 				return err
 			}
 		}
-		e.note(Entry{Action: PersonErased, Person: p.ID, Name: p.Name})
+		e.note(audit.Entry{Action: audit.PersonErased, Person: p.ID, Name: p.Name})
 		*p = Person{
 			ID: p.ID, Number: p.Number, Name: p.Name, Account: p.Account, Created: p.Created, State: Erased, Since: e.now,
 			Epoch: p.Epoch + 1, revision: p.revision,

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/store"
 	"grange/internal/store/access"
@@ -80,7 +81,7 @@ func TestExportHasEverythingAboutAPerson(t *testing.T) {
 		t.Errorf("files: %q", files)
 	}
 	about := files["person.json"]
-	if !strings.Contains(about, `"name": "ada"`) || !strings.Contains(about, string(people.PersonCreated)) {
+	if !strings.Contains(about, `"name": "ada"`) || !strings.Contains(about, string(audit.PersonCreated)) {
 		t.Errorf("person.json: %s", about)
 	}
 	for _, secret := range []string{"password\":", "check", "seal", "box"} {

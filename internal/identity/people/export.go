@@ -12,22 +12,26 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/store"
 )
 
 // export is what is known of a person, in the form that she gets.
 type export struct {
-	ID        string    `json:"id"`
-	Name      string    `json:"name"`
-	Title     string    `json:"title,omitempty"`
-	Email     string    `json:"email,omitempty"`
-	Language  string    `json:"language,omitempty"`
-	Created   time.Time `json:"created"`
-	InvitedBy string    `json:"invited_by,omitempty"`
-	Groups    []string  `json:"groups"`
-	Sessions  []Session `json:"sessions"`
-	Journal   []Entry   `json:"journal"`
+	ID        string        `json:"id"`
+	Name      string        `json:"name"`
+	Title     string        `json:"title,omitempty"`
+	Email     string        `json:"email,omitempty"`
+	Language  string        `json:"language,omitempty"`
+	Created   time.Time     `json:"created"`
+	InvitedBy string        `json:"invited_by,omitempty"`
+	Groups    []string      `json:"groups"`
+	Sessions  []Session     `json:"sessions"`
+	Journal   []audit.Entry `json:"journal"`
 }
+
+// exportPageSize is how many objects or entries of the audit log an export reads at a time.
+const exportPageSize = 200
 
 // ExportOptions add what the services above this package have of a person. Each may be nil.
 type ExportOptions struct {
@@ -88,7 +92,7 @@ func (s *People) Export(ctx context.Context, personID string, w io.Writer, o Exp
 func (s *People) about(ctx context.Context, p *Person) (*export, error) {
 	all := &export{
 		ID: p.ID, Name: p.Name, Title: p.Title, Email: p.Email, Language: p.Language, Created: p.Created, Groups: []string{},
-		Sessions: []Session{}, Journal: []Entry{},
+		Sessions: []Session{}, Journal: []audit.Entry{},
 	}
 	v, err := s.o.Catalog.Read(ctx)
 	if err != nil {
@@ -114,7 +118,7 @@ func (s *People) about(ctx context.Context, p *Person) (*export, error) {
 		})
 	}
 	for from := ""; ; {
-		page, err := s.Journal(ctx, from, p.ID, journalPage)
+		page, err := s.auditLog.Read(ctx, from, p.ID, exportPageSize)
 		if err != nil {
 			return nil, err
 		}
@@ -135,7 +139,7 @@ type exporter struct {
 // bucket writes the objects of a bucket as they are now.
 func (x *exporter) bucket(ctx context.Context, b *catalog.Bucket) error {
 	for after := ""; ; {
-		page, err := x.store.List(ctx, b, store.ListOptions{After: after, Max: journalPage})
+		page, err := x.store.List(ctx, b, store.ListOptions{After: after, Max: exportPageSize})
 		if err != nil {
 			return err
 		}

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"grange/internal/identity/audit"
 )
 
 // GrantKind is a kind of standing grant.
@@ -118,7 +120,7 @@ func (s *People) RevokeGrants(
 		errs = append(errs, s.change(ctx, by, func(e *edit) error {
 			p, err := loadPerson(e.View, personID)
 			if err == nil {
-				e.note(Entry{Action: GrantsRevoked, Person: p.ID, Name: p.Name, Detail: strconv.Itoa(len(revoked))})
+				e.note(audit.Entry{Action: audit.GrantsRevoked, Person: p.ID, Name: p.Name, Detail: strconv.Itoa(len(revoked))})
 			}
 			return err
 		}))

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/store/record"
 )
 
@@ -53,7 +54,7 @@ func (e *edit) createGroup(groupID string, n NewGroup) (*Group, error) {
 		return nil, err
 	}
 	e.saveGroup(g)
-	e.note(Entry{Action: GroupCreated, Group: g.ID, Name: g.Name})
+	e.note(audit.Entry{Action: audit.GroupCreated, Group: g.ID, Name: g.Name})
 	return g, nil
 }
 
@@ -126,7 +127,7 @@ func (s *People) DeleteGroup(ctx context.Context, by Actor, groupID string) erro
 			return refuse(GroupNotEmpty, "the group %s has %d members: take them out first", g.Name, g.Members)
 		}
 		e.set(groupSetting+g.ID, nil, g.revision)
-		e.note(Entry{Action: GroupDeleted, Group: g.ID, Name: g.Name})
+		e.note(audit.Entry{Action: audit.GroupDeleted, Group: g.ID, Name: g.Name})
 		return nil
 	})
 }
@@ -168,7 +169,7 @@ func (e *edit) join(p *Person, groupID string, manager bool) error {
 	if !belongs {
 		e.set(memberSetting+groupID+"/"+p.ID, record.Encode(&membership{}), 0)
 	}
-	e.note(Entry{Action: GroupJoined, Person: p.ID, Name: p.Name, Group: g.ID, Detail: g.Name})
+	e.note(audit.Entry{Action: audit.GroupJoined, Person: p.ID, Name: p.Name, Group: g.ID, Detail: g.Name})
 	return nil
 }
 
@@ -198,7 +199,7 @@ func (e *edit) leave(p *Person, groupID string) error {
 	e.saveGroup(g)
 	member := memberSetting + groupID + "/" + p.ID
 	e.settings[member] = catalog.SettingChange{Name: member}
-	e.note(Entry{Action: GroupLeft, Person: p.ID, Name: p.Name, Group: g.ID, Detail: g.Name})
+	e.note(audit.Entry{Action: audit.GroupLeft, Person: p.ID, Name: p.Name, Group: g.ID, Detail: g.Name})
 	return nil
 }
 

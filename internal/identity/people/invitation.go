@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/store/record"
 )
 
@@ -102,7 +103,7 @@ func (s *People) SetRules(ctx context.Context, by Actor, change func(*Rules)) (n
 			return refuse(TextInvalid, "numbers of invitations, bytes and days are not negative, and a day is the least")
 		}
 		e.set(rulesSetting, record.Encode(&r), revision)
-		e.note(Entry{Action: RulesChanged})
+		e.note(audit.Entry{Action: audit.RulesChanged})
 		now = r
 		return nil
 	})
@@ -154,9 +155,9 @@ func (s *People) Invite(ctx context.Context, by Actor, n NewInvitation) (made *I
 		}
 		e.set(settingOf(code), record.Encode(made), 0)
 		if n.answers != nil {
-			e.note(Entry{Action: RequestApproved, Detail: n.answers.Title})
+			e.note(audit.Entry{Action: audit.RequestApproved, Detail: n.answers.Title})
 		} else {
-			e.note(Entry{Action: InvitationCreated, Detail: n.Note})
+			e.note(audit.Entry{Action: audit.InvitationCreated, Detail: n.Note})
 		}
 		return nil
 	})
@@ -222,7 +223,7 @@ func (s *People) Revoke(ctx context.Context, by Actor, invitationID string) erro
 			return refuse(InvitationUsed, "the invitation was used already")
 		}
 		e.set(found.setting, nil, found.revision)
-		e.note(Entry{Action: InvitationRevoked, Detail: found.Note})
+		e.note(audit.Entry{Action: audit.InvitationRevoked, Detail: found.Note})
 		return nil
 	})
 }
@@ -263,7 +264,7 @@ func (s *People) RecoveryLink(
 		}
 		e.savePerson(p) // a change of her credentials at the same time conflicts, and then ends this link too
 		e.set(settingOf(code), record.Encode(made), 0)
-		e.note(Entry{Action: RecoveryLink, Person: p.ID, Name: p.Name})
+		e.note(audit.Entry{Action: audit.RecoveryLink, Person: p.ID, Name: p.Name})
 		return nil
 	})
 	return made, code, err
@@ -349,9 +350,8 @@ func (s *People) Accept(
 		if p, err = e.create(personID, n, c); err != nil {
 			return err
 		}
-		e.note(
-			Entry{Action: PersonCreated, Person: p.ID, Name: p.Name, Detail: strings.TrimSpace("invited by " + i.By.Name)},
-		)
+		detail := strings.TrimSpace("invited by " + i.By.Name)
+		e.note(audit.Entry{Action: audit.PersonCreated, Person: p.ID, Name: p.Name, Detail: detail})
 		return nil
 	})
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/lib/format"
 )
 
@@ -153,7 +154,7 @@ func (s *People) ConfirmPerson(ctx context.Context, by Actor, personID string) e
 	_, err := s.changePerson(ctx, by, personID, func(e *edit, p *Person) error {
 		if p.Unconfirmed {
 			p.Unconfirmed = false
-			e.note(Entry{Action: PersonConfirmed, Person: p.ID, Name: p.Name})
+			e.note(audit.Entry{Action: audit.PersonConfirmed, Person: p.ID, Name: p.Name})
 		}
 		return nil
 	})

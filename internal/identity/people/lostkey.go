@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/hpke"
 	"slices"
+
+	"grange/internal/identity/audit"
 )
 
 // LostKey is an earlier key pair of somebody who got new credentials without anything that opened the old ones. What
@@ -50,7 +52,7 @@ func (s *People) Reopen(ctx context.Context, one *Session, a Attempt, text strin
 		return nil, err
 	}
 	return s.changePerson(ctx, actor(p, a), p.ID, func(e *edit, now *Person) error {
-		e.note(Entry{Action: KeyReopened, Person: now.ID, Name: now.Name})
+		e.note(audit.Entry{Action: audit.KeyReopened, Person: now.ID, Name: now.Name})
 		return now.sealLost(opened)
 	})
 }

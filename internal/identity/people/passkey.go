@@ -16,6 +16,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/item"
+	"grange/internal/identity/audit"
 	"grange/internal/lib/quorum"
 	"grange/internal/store"
 	"grange/internal/store/record"
@@ -228,7 +229,7 @@ func (s *People) AddPasskey(
 		if private != nil && len(a.PRF) >= 32 {
 			p.seal(byPasskey+k.ID, a.PRF, private)
 		}
-		e.note(Entry{Action: PasskeyCreated, Person: p.ID, Name: p.Name, Detail: name})
+		e.note(audit.Entry{Action: audit.PasskeyCreated, Person: p.ID, Name: p.Name, Detail: name})
 		return nil
 	})
 }
@@ -243,7 +244,7 @@ func (s *People) DeletePasskey(ctx context.Context, by Actor, personID, keyID st
 		if p.Password == nil && len(p.Passkeys) == 1 {
 			return refuse(OnlyWayIn, "this is the only way in: set a password first")
 		}
-		e.note(Entry{Action: PasskeyDeleted, Person: p.ID, Name: p.Name, Detail: p.Passkeys[i].Name})
+		e.note(audit.Entry{Action: audit.PasskeyDeleted, Person: p.ID, Name: p.Name, Detail: p.Passkeys[i].Name})
 		p.Passkeys = slices.Delete(slices.Clone(p.Passkeys), i, i+1)
 		p.unseal(byPasskey + keyID)
 		return nil

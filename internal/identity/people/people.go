@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/password"
 	"grange/internal/lib/id"
 	"grange/internal/store"
@@ -39,11 +40,13 @@ type People struct {
 	ended     atomic.Pointer[func(personID string)]
 	sources   grantSources
 	outage    *outageLogins
+	auditLog  *audit.Log
 }
 
 // New needs all options.
 func New(o Options) *People {
 	s := &People{o: o, throttle: newLoginThrottle(o.Now), changing: make(chan struct{}, 1)}
+	s.auditLog = audit.NewLog(audit.Options{Store: o.Store, Catalog: o.Catalog, Bucket: Bucket, Now: o.Now})
 	s.outage = newOutageLogins(o.Now())
 	s.sources.byService = map[string]GrantSource{
 		"login": s.credentialGrants, "access key": s.accessKeyGrants, "invitation": s.invitationGrants,
@@ -88,7 +91,7 @@ func (s *People) Create(ctx context.Context, by Actor, n NewPerson) (p *Person, 
 		if p, err = e.create(personID, n, c); err != nil {
 			return err
 		}
-		e.note(Entry{Action: PersonCreated, Person: personID, Name: p.Name})
+		e.note(audit.Entry{Action: audit.PersonCreated, Person: personID, Name: p.Name})
 		return nil
 	})
 	return p, c.recoveryCode, err
@@ -221,7 +224,7 @@ func (s *People) Update(ctx context.Context, by Actor, personID string, u Person
 			if err := e.renameAccount(p, *u.Name); err != nil {
 				return err
 			}
-			e.note(Entry{Action: PersonRenamed, Person: p.ID, Name: *u.Name, Detail: p.Name})
+			e.note(audit.Entry{Action: audit.PersonRenamed, Person: p.ID, Name: *u.Name, Detail: p.Name})
 			p.Name = *u.Name
 		}
 		setIf(&p.Title, u.Title)
@@ -252,7 +255,9 @@ func setIf[T any](field, value *T) {
 }
 
 // stateActions is what the journal says of somebody who comes into a state.
-var stateActions = map[State]Action{Active: PersonReinstated, Suspended: PersonSuspended, Leaving: PersonLeft}
+var stateActions = map[State]audit.Action{
+	Active: audit.PersonReinstated, Suspended: audit.PersonSuspended, Leaving: audit.PersonLeft,
+}
 
 // SetState keeps a person from doing anything, or lets her again. Whatever she has open ends, on all nodes. What is
 // hers when she is Leaving is kept as long as the rules say, and then erased, unless she is Active again before.
@@ -271,7 +276,7 @@ func (s *People) SetState(ctx context.Context, by Actor, personID string, state 
 		if err := e.end(p, state); err != nil {
 			return err
 		}
-		e.note(Entry{Action: action, Person: p.ID, Name: p.Name})
+		e.note(audit.Entry{Action: action, Person: p.ID, Name: p.Name})
 		return nil
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/pquerna/otp/totp"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/password"
 	"grange/internal/identity/people"
 	"grange/internal/store/access"
@@ -457,9 +458,9 @@ func TestJournalTellsEverythingOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, when := range []string{"half of it in the bucket", "all of it in the bucket"} {
-		var got []people.Action
+		var got []audit.Action
 		for from := ""; ; {
-			page, err := w.Journal(t.Context(), from, "", 1)
+			page, err := w.AuditLog().Read(t.Context(), from, "", 1)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -470,14 +471,14 @@ func TestJournalTellsEverythingOnce(t *testing.T) {
 				break
 			}
 		}
-		if len(got) != 3 || got[0] != people.PersonSuspended || got[1] != people.PersonCreated {
+		if len(got) != 3 || got[0] != audit.PersonSuspended || got[1] != audit.PersonCreated {
 			t.Errorf("%s: %q", when, got)
 		}
 		if err := w.Tidy(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
-	page, err := w.Journal(t.Context(), "", bob.ID, 10)
+	page, err := w.AuditLog().Read(t.Context(), "", bob.ID, 10)
 	if err != nil || len(page.Entries) != 2 {
 		t.Errorf("about bob: %+v, %v", page.Entries, err)
 	}

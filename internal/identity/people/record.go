@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/store/record"
 )
 
@@ -26,7 +27,6 @@ const (
 	rulesSetting   = catalog.PeopleSettings + "rules"
 	// associationSetting is the AssociationKey.
 	associationSetting = catalog.PeopleSettings + "recovery-key"
-	journalSetting     = "secret/journal/"
 )
 
 // load reads a record; ErrNotFound when there is none.
@@ -257,3 +257,9 @@ func newID() string { return strings.ToLower(rand.Text()) }
 func isID(s string) bool {
 	return len(s) == idLength && strings.Trim(s, "abcdefghijklmnopqrstuvwxyz234567") == ""
 }
+
+// SettingPrefixes begin the names of all settings that are about people, their services and the audit log.
+var SettingPrefixes = []string{catalog.PeopleSettings, audit.SettingPrefix}
+
+// IsPersonSetting reports whether a setting is the record of a person.
+func IsPersonSetting(name string) bool { return strings.HasPrefix(name, personSetting) }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"grange/internal/identity/audit"
 	"grange/internal/lib/format"
 )
 
@@ -107,7 +108,7 @@ func (e *edit) answerRecoveryKey(p *Person, private []byte, answer RecoveryKeyAn
 		p.RecoveryKeyAnswered = k.opens()
 	}
 	if !answer.Allow {
-		e.note(Entry{Action: RecoveryKeyRefused, Person: p.ID, Name: p.Name})
+		e.note(audit.Entry{Action: audit.RecoveryKeyRefused, Person: p.ID, Name: p.Name})
 		return e.dropRecoveryLinks(p, func(i *Invitation) bool { return i.Box != nil })
 	}
 	public, err := kem.NewPublicKey(k.Public)
@@ -119,13 +120,13 @@ func (e *edit) answerRecoveryKey(p *Person, private []byte, answer RecoveryKeyAn
 		return fmt.Errorf("seal to the recovery key: %w", err)
 	}
 	p.setSeal(Seal{k.opens(), box})
-	e.note(Entry{Action: RecoveryKeyAllowed, Person: p.ID, Name: p.Name})
+	e.note(audit.Entry{Action: audit.RecoveryKeyAllowed, Person: p.ID, Name: p.Name})
 	return nil
 }
 
 // noteRecoveryKeyUse records that the actor has opened a person's private key. The caller saves the person.
 func (e *edit) noteRecoveryKeyUse(p *Person) {
-	e.note(Entry{Action: RecoveryKeyUsed, Person: p.ID, Name: p.Name})
+	e.note(audit.Entry{Action: audit.RecoveryKeyUsed, Person: p.ID, Name: p.Name})
 	if hasFormat(e.View, format.Five) {
 		uses := append(slices.Clone(p.RecoveryKeyUses), RecoveryKeyUse{e.now, e.by.Name})
 		p.RecoveryKeyUses = uses[max(0, len(uses)-maxRecoveryKeyUses):]

@@ -12,6 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"grange/internal/identity/audit"
 	"grange/internal/store"
 	"grange/internal/store/record"
 )
@@ -158,7 +159,7 @@ func (s *People) DismissRequest(ctx context.Context, by Actor, requestID string)
 		return err
 	}
 	return s.change(ctx, by, func(e *edit) error {
-		e.note(Entry{Action: RequestDismissed, Detail: one.Title})
+		e.note(audit.Entry{Action: audit.RequestDismissed, Detail: one.Title})
 		return nil
 	})
 }

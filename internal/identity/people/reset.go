@@ -6,6 +6,7 @@ import (
 	"net/mail"
 	"time"
 
+	"grange/internal/identity/audit"
 	"grange/internal/store/record"
 )
 
@@ -71,7 +72,7 @@ func (s *People) setResetAddress(ctx context.Context, by Actor, personID string,
 			p.Reset = &Reset{Address: shown.Address}
 			p.EmailVouched = p.EmailIsHers()
 		}
-		e.note(Entry{Action: ResetAddressChanged, Person: p.ID, Name: p.Name})
+		e.note(audit.Entry{Action: audit.ResetAddressChanged, Person: p.ID, Name: p.Name})
 		return nil
 	})
 	return err
@@ -112,7 +113,7 @@ func (s *People) ResetLink(ctx context.Context, a Attempt) (p *Person, code stri
 		e.set(settingOf(code), record.Encode(&Invitation{
 			ID: newID(), Created: e.now, Ends: e.now.Add(resetLasts), By: by, Person: p.ID, Mailed: p.resetMark(),
 		}), 0)
-		e.note(Entry{Action: RecoveryLink, Person: p.ID, Name: p.Name})
+		e.note(audit.Entry{Action: audit.RecoveryLink, Person: p.ID, Name: p.Name})
 		return nil
 	})
 	return p, code, err

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/index/item"
+	"grange/internal/identity/audit"
 	"grange/internal/lib/quorum"
 	"grange/internal/store"
 	"grange/internal/store/record"
@@ -337,7 +338,7 @@ func (s *People) EndSessions(ctx context.Context, by Actor, personID string) err
 	_, err := s.changePerson(ctx, by, personID, func(e *edit, p *Person) error {
 		p.Epoch++
 		p.Reset = nil // the address may be a thief's
-		e.note(Entry{Action: SessionsEnded, Person: p.ID, Name: p.Name})
+		e.note(audit.Entry{Action: audit.SessionsEnded, Person: p.ID, Name: p.Name})
 		return nil
 	})
 	return err

@@ -9,6 +9,8 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
+
+	"grange/internal/identity/audit"
 )
 
 // Attempt is somebody who wants to log in.
@@ -230,7 +232,7 @@ func (s *People) renew(ctx context.Context, by Actor, p *Person, r renewal) (*Se
 		key := *c.key
 		key.Seals = consented // each of the others was opened by something that holds no more
 		c.key = &key
-		e.note(Entry{Action: CredentialsReset, Person: now.ID, Name: now.Name, Detail: string(r.by)})
+		e.note(audit.Entry{Action: audit.CredentialsReset, Person: now.ID, Name: now.Name, Detail: string(r.by)})
 		c.give(now, e)
 		return nil
 	})
@@ -268,7 +270,7 @@ func (s *People) ChangePassword(ctx context.Context, one *Session, a Attempt, ne
 		if private != nil {
 			now.seal(byPassword, opens, private)
 		}
-		e.note(Entry{Action: PasswordChanged, Person: now.ID, Name: now.Name})
+		e.note(audit.Entry{Action: audit.PasswordChanged, Person: now.ID, Name: now.Name})
 		return nil
 	})
 	if err != nil {
@@ -290,7 +292,7 @@ func (s *People) NewRecoveryCode(ctx context.Context, one *Session, by Actor) (c
 			return ErrKeyClosed // she has got another key meanwhile
 		}
 		now.setRecovery(code, private, e.now)
-		e.note(Entry{Action: RecoveryCodeNew, Person: now.ID, Name: now.Name})
+		e.note(audit.Entry{Action: audit.RecoveryCodeNew, Person: now.ID, Name: now.Name})
 		return nil
 	})
 	return code, err

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"golang.org/x/crypto/ssh"
+
+	"grange/internal/identity/audit"
 )
 
 // ForSSH marks the AppPassword that stands for a public key of SSH. Its Check is the SHA-256 of the key. So a key is
@@ -46,7 +48,7 @@ func (s *People) AddSSHKey(ctx context.Context, by Actor, personID, text string)
 		}
 		made.Created = e.now
 		p.AppPasswords = append(slices.Clone(p.AppPasswords), made)
-		e.note(Entry{Action: SSHKeyAdded, Person: p.ID, Name: p.Name, Detail: made.Fingerprint()})
+		e.note(audit.Entry{Action: audit.SSHKeyAdded, Person: p.ID, Name: p.Name, Detail: made.Fingerprint()})
 		return nil
 	})
 	return err

@@ -13,6 +13,7 @@ import (
 	"github.com/pquerna/otp/hotp"
 	"github.com/pquerna/otp/totp"
 
+	"grange/internal/identity/audit"
 	"grange/internal/lib/quorum"
 	"grange/internal/store"
 	"grange/internal/store/record"
@@ -97,11 +98,11 @@ func (s *People) SetTOTP(ctx context.Context, by Actor, personID, secret, code s
 	return s.changePerson(ctx, by, personID, func(e *edit, p *Person) error {
 		if secret == "" {
 			p.TOTP = nil
-			e.note(Entry{Action: CodesOff, Person: p.ID, Name: p.Name})
+			e.note(audit.Entry{Action: audit.CodesOff, Person: p.ID, Name: p.Name})
 			return nil
 		}
 		p.TOTP = &TOTP{Secret: secret, Created: e.now}
-		e.note(Entry{Action: CodesOn, Person: p.ID, Name: p.Name})
+		e.note(audit.Entry{Action: audit.CodesOn, Person: p.ID, Name: p.Name})
 		return nil
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"grange/internal/identity/audit"
 	"grange/internal/lib/id"
 )
 
@@ -210,9 +211,5 @@ func (g *Group) Label() string {
 	return g.Name
 }
 
-// Actor is who changes something, for the journal.
-type Actor struct {
-	Person  string `json:"person,omitempty"`  // id; empty: an operator with the admin token, or the cluster itself
-	Name    string `json:"name,omitempty"`    // of the person then, or what else it was
-	Address string `json:"address,omitempty"` // from where
-}
+// Actor is who makes a change. Every change names one, for the audit log.
+type Actor = audit.Actor

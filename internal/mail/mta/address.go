@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/store/record"
 )
@@ -237,7 +238,7 @@ func (m *MTA) addAddress(ctx context.Context, by people.Actor, a *Address) (*Add
 		if _, err := e.Setting(owned); a.Owner != (Owner{}) && errors.Is(err, catalog.ErrNotFound) {
 			e.Set(owned, []byte("1"), 0)
 		}
-		e.Note(a.Owner.entry(people.MailAddressAdded, a.Address, a.recipients(owner)))
+		e.Note(a.Owner.entry(audit.MailAddressAdded, a.Address, a.recipients(owner)))
 		return nil
 	})
 	return a, err
@@ -249,7 +250,7 @@ func (a *Address) recipients(owner string) string {
 }
 
 func (m *MTA) editAddress(
-	ctx context.Context, by people.Actor, address string, action people.Action, edit func(catalog.View, *Address) error,
+	ctx context.Context, by people.Actor, address string, action audit.Action, edit func(catalog.View, *Address) error,
 ) error {
 	p, _ := parsePath(address)
 	return m.o.People.Amend(ctx, by, func(e *people.Amendment) error {
@@ -269,7 +270,7 @@ func (m *MTA) editAddress(
 
 // ChangeAddress changes the settings of an address, for whoever acts for its owner. change may be called again.
 func (m *MTA) ChangeAddress(ctx context.Context, by people.Actor, address string, change func(*AddressSettings)) error {
-	return m.editAddress(ctx, by, address, people.MailAddressChanged, func(_ catalog.View, a *Address) error {
+	return m.editAddress(ctx, by, address, audit.MailAddressChanged, func(_ catalog.View, a *Address) error {
 		before := slices.Clone(a.Forward)
 		change(&a.AddressSettings)
 		if !slices.Equal(before, a.Forward) {
@@ -281,7 +282,7 @@ func (m *MTA) ChangeAddress(ctx context.Context, by people.Actor, address string
 
 // RemoveAddress ends an address. Members remove only what they could have added.
 func (m *MTA) RemoveAddress(ctx context.Context, by people.Actor, address string) error {
-	return m.editAddress(ctx, by, address, people.MailAddressRemoved, func(v catalog.View, a *Address) error {
+	return m.editAddress(ctx, by, address, audit.MailAddressRemoved, func(v catalog.View, a *Address) error {
 		if d, err := loadDomain(v, domainOf(a.Address)); d == nil || !a.Throwaway && !actsFor(v, by, d.Owner) {
 			return cmp.Or(err, errNotAllowed)
 		}

@@ -32,7 +32,7 @@ func TestAnAddressThatWasSomebodysIsNeverAnothers(t *testing.T) {
 	w.denied(w.add(operator, "ada@example.org", of(bob)), people.MailAddressTaken)
 	w.denied(w.add(operator, "ada@example.org", mta.Owner{}, "zoe@far.test"), people.MailAddressTaken)
 	w.Must(w.add(operator, "ada@example.org", of(w.ada), "zoe@far.test"))
-	journal, err := w.People.Journal(ctx, "", w.ada.ID, 10)
+	journal, err := w.People.AuditLog().Read(ctx, "", w.ada.ID, 10)
 	w.Must(err)
 	w.has(fmt.Sprint(journal), "mail address removed", "ada, zoe@far.test")
 }

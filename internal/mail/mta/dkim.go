@@ -16,6 +16,7 @@ import (
 	"github.com/emersion/go-msgauth/dkim"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/lib/format"
 	"grange/internal/mail/message"
@@ -63,7 +64,7 @@ func (m *MTA) RotateKey(ctx context.Context, by people.Actor, domain string) err
 	if err != nil {
 		return err
 	}
-	return m.editDomain(ctx, by, domain, people.MailDomainChanged, "DKIM", func(_ catalog.View, d *Domain) error {
+	return m.editDomain(ctx, by, domain, audit.MailDomainChanged, "DKIM", func(_ catalog.View, d *Domain) error {
 		d.NextKey = cmp.Or(d.NextKey, &next)
 		return nil
 	})
@@ -79,7 +80,7 @@ func (m *MTA) switchKey(ctx context.Context, d *Domain) error {
 		return nil
 	}
 	detail := "DKIM " + next.Selector
-	return m.editDomain(ctx, itself, d.Name, people.MailDomainChanged, detail, func(v catalog.View, now *Domain) error {
+	return m.editDomain(ctx, itself, d.Name, audit.MailDomainChanged, detail, func(v catalog.View, now *Domain) error {
 		if now.NextKey != nil && now.NextKey.Selector == next.Selector {
 			if current, err := v.Format(); err == nil && current >= format.Five {
 				now.OldPublic = now.Key.Public

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/mail/mta/mtasts"
 	"grange/internal/mail/mta/outbound"
@@ -51,8 +52,8 @@ func (m *MTA) Called(o Owner) string {
 	return cmp.Or(name, o.id())
 }
 
-func (o Owner) entry(action people.Action, name, detail string) people.Entry {
-	return people.Entry{Action: action, Person: o.Person, Group: o.Group, Name: name, Detail: detail}
+func (o Owner) entry(action audit.Action, name, detail string) audit.Entry {
+	return audit.Entry{Action: action, Person: o.Person, Group: o.Group, Name: name, Detail: detail}
 }
 
 // actsFor is the one rule of who may change what. Operators and administrators act for all, a person for herself and
@@ -210,7 +211,7 @@ func (m *MTA) AddDomain(ctx context.Context, by people.Actor, text string, o Own
 			e.Set(secretSetting, record.Encode(new(secret(rand.Text()))), 0)
 		}
 		e.Set(domainSetting+name, record.Encode(d), 0)
-		e.Note(o.entry(people.MailDomainAdded, name, owner))
+		e.Note(o.entry(audit.MailDomainAdded, name, owner))
 		return err
 	})
 }
@@ -235,7 +236,7 @@ func (m *MTA) mayClaim(ctx context.Context, v catalog.View, by people.Actor, nam
 
 // editDomain changes a domain of those for whom somebody acts.
 func (m *MTA) editDomain(
-	ctx context.Context, by people.Actor, name string, action people.Action, detail string,
+	ctx context.Context, by people.Actor, name string, action audit.Action, detail string,
 	edit func(catalog.View, *Domain) error,
 ) error {
 	name, _ = parseDomain(name)
@@ -248,7 +249,7 @@ func (m *MTA) editDomain(
 			return err
 		}
 		var value []byte
-		if action != people.MailDomainRemoved {
+		if action != audit.MailDomainRemoved {
 			value = record.Encode(d)
 		}
 		e.Set(domainSetting+name, value, revision)
@@ -259,7 +260,7 @@ func (m *MTA) editDomain(
 
 // RemoveDomain removes a domain that has no addresses.
 func (m *MTA) RemoveDomain(ctx context.Context, by people.Actor, name string) error {
-	return m.editDomain(ctx, by, name, people.MailDomainRemoved, "", func(v catalog.View, d *Domain) error {
+	return m.editDomain(ctx, by, name, audit.MailDomainRemoved, "", func(v catalog.View, d *Domain) error {
 		all, err := addressesIn(v, d.Name)
 		if len(all) > 0 {
 			return refuse(people.MailDomainInUse, "%s has addresses, such as %s: remove them first", d.Name, all[0].Address)
@@ -271,7 +272,7 @@ func (m *MTA) RemoveDomain(ctx context.Context, by people.Actor, name string) er
 // SetExit says how the mail of a domain leaves, also what waits already. It is for administrators: a relay may be at
 // any address.
 func (m *MTA) SetExit(ctx context.Context, by people.Actor, domain string, exit Exit) error {
-	return m.editDomain(ctx, by, domain, people.MailDomainChanged, "exit", func(v catalog.View, d *Domain) error {
+	return m.editDomain(ctx, by, domain, audit.MailDomainChanged, "exit", func(v catalog.View, d *Domain) error {
 		if d.Exit = exit; !actsFor(v, by, Owner{}) {
 			return errNotAllowed
 		}
@@ -309,7 +310,7 @@ func (m *MTA) SetSTS(ctx context.Context, by people.Actor, domain string, mode m
 	if !mode.Valid() {
 		return refuse(people.TextInvalid, "the mode of MTA-STS is enforce, testing or none")
 	}
-	return m.editDomain(ctx, by, domain, people.MailDomainChanged, "MTA-STS", func(_ catalog.View, d *Domain) error {
+	return m.editDomain(ctx, by, domain, audit.MailDomainChanged, "MTA-STS", func(_ catalog.View, d *Domain) error {
 		d.STS = mode
 		return nil
 	})

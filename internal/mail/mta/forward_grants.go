@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
@@ -120,7 +121,7 @@ func (m *MTA) addressGrant(v catalog.View, a *Address) people.Grant {
 				return err
 			}
 			e.Set(addressSetting+addressKey(a.Address), record.Encode(now), revision)
-			e.Note(now.Owner.entry(people.MailAddressChanged, now.Address, now.recipients(m.Called(now.Owner))))
+			e.Note(now.Owner.entry(audit.MailAddressChanged, now.Address, now.recipients(m.Called(now.Owner))))
 			return nil
 		})
 	}
@@ -163,7 +164,7 @@ func (m *MTA) ruleGrant(v catalog.View, o Owner, settings record.Partition, f fi
 			if !ruleHolds(m.o.Catalog.View(), o, by.Person) {
 				return refuse(people.MailNotAllowed, "only a manager of the group can take over its mail rules")
 			}
-			if err := m.o.People.Note(ctx, by, o.entry(people.MailAddressChanged, m.Called(o), f.To)); err != nil {
+			if err := m.o.People.AuditLog().Record(ctx, by, o.entry(audit.MailAddressChanged, m.Called(o), f.To)); err != nil {
 				return err
 			}
 			return filter.AdoptForward(ctx, settings, f, by.Person)

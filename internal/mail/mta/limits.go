@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/mail/message"
 	"grange/internal/mail/mta/dsn"
@@ -99,12 +100,12 @@ func (m *MTA) ChangeLimits(ctx context.Context, by people.Actor, personID string
 		case l.PerHour < 0 || l.PerDay < 0 || l.Stopped && personID == "":
 			return refuse(people.TextInvalid, "a limit is a positive number, and only a person can be stopped")
 		case l.Stopped && !old.Stopped:
-			e.Note(o.entry(people.SendingStopped, name, ""))
+			e.Note(o.entry(audit.SendingStopped, name, ""))
 		case old.Stopped && !l.Stopped:
-			e.Note(o.entry(people.SendingResumed, name, ""))
+			e.Note(o.entry(audit.SendingResumed, name, ""))
 		}
 		if l.PerHour != old.PerHour || l.PerDay != old.PerDay {
-			e.Note(o.entry(people.MailLimitsSet, cmp.Or(name, "*"), fmt.Sprint(l.PerHour, " / ", l.PerDay)))
+			e.Note(o.entry(audit.MailLimitsSet, cmp.Or(name, "*"), fmt.Sprint(l.PerHour, " / ", l.PerDay)))
 		}
 		e.Set(limitsSetting+personID, record.Encode(&l), revision)
 		return cmp.Or(errName, err)

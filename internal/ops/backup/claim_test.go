@@ -8,6 +8,7 @@ import (
 
 	"grange/internal/calendar"
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/mail/mailbox"
 	"grange/internal/mail/mailbox/mailboxtest"
@@ -84,16 +85,16 @@ func TestTheAuditLogKeepsItsOrderAcrossRestores(t *testing.T) {
 	note := func(count int) {
 		for range count {
 			want = append(want, fmt.Sprint("entry ", len(want)))
-			entry := people.Entry{Action: people.RouteSet, Detail: want[len(want)-1]}
-			a.must(a.mail.People.Note(ctx, mailboxtest.Operator, entry))
+			entry := audit.Entry{Action: audit.RouteSet, Detail: want[len(want)-1]}
+			a.must(a.mail.People.AuditLog().Record(ctx, mailboxtest.Operator, entry))
 		}
 	}
 	check := func(when string) {
-		page, err := a.mail.People.Journal(ctx, "", "", 1000)
+		page, err := a.mail.People.AuditLog().Read(ctx, "", "", 1000)
 		a.must(err)
 		var got []string
 		for _, e := range page.Entries {
-			if e.Action == people.RouteSet {
+			if e.Action == audit.RouteSet {
 				got = append([]string{e.Detail}, got...)
 			}
 		}
@@ -108,7 +109,7 @@ func TestTheAuditLogKeepsItsOrderAcrossRestores(t *testing.T) {
 		a.restore(backup.RestoreOptions{Backup: string(made.Name)})
 		note(3)
 		check("after the restore")
-		a.must(a.mail.People.PinJournal(ctx))
+		a.must(a.mail.People.AuditLog().Pin(ctx))
 		check("after the entries were written again")
 		a.must(a.mail.People.Tidy(ctx))
 		check("after the entries were filed")

@@ -170,7 +170,7 @@ func (d *drill) readPeople(ctx context.Context) error {
 		return err
 	}
 	for from, more := "", true; more; more = from != "" {
-		page, err := everybody.Journal(ctx, from, "", item.PageMax)
+		page, err := everybody.AuditLog().Read(ctx, from, "", item.PageMax)
 		if err != nil {
 			return fmt.Errorf("audit log: %w", err)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"grange/internal/calendar"
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
@@ -91,8 +92,8 @@ func (r *restore) member(ctx context.Context, o RestoreOptions) error {
 	if m.result.Messages+m.result.Collections+m.result.Files == 0 {
 		return err
 	}
-	return errors.Join(err, r.peopleIn().Note(context.WithoutCancel(ctx), people.Actor{}, people.Entry{
-		Action: people.BackupRestored, Person: m.owner.Person, Group: m.owner.Group, Name: m.name,
+	return errors.Join(err, r.peopleIn().AuditLog().Record(context.WithoutCancel(ctx), people.Actor{}, audit.Entry{
+		Action: audit.BackupRestored, Person: m.owner.Person, Group: m.owner.Group, Name: m.name,
 		Detail: fmt.Sprintf("%s, %s", r.out.From, into),
 	}))
 }

@@ -15,6 +15,7 @@ import (
 	"grange/internal/calendar"
 	"grange/internal/calendar/calendartest"
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/lib/seal"
 	"grange/internal/mail/mailbox"
@@ -158,9 +159,9 @@ func TestOnePersonsMailComesBackIntoAFolderWithoutHerKey(t *testing.T) {
 	if _, other := a.mail.LogIn("bob"); a.mail.View(other).ByName("before") != nil {
 		t.Error("another person has got a folder")
 	}
-	log, err := a.mail.People.Journal(ctx, "", ada.ID, 1)
+	log, err := a.mail.People.AuditLog().Read(ctx, "", ada.ID, 1)
 	a.must(err)
-	same(t, "her audit log", log.Entries[0].Action, people.BackupRestored)
+	same(t, "her audit log", log.Entries[0].Action, audit.BackupRestored)
 
 	a.mail.Pass(48 * time.Hour)
 	a.must(a.mail.Mailboxes.Tidy(ctx))

@@ -16,6 +16,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/object"
 	"grange/internal/cluster/membership"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
@@ -185,8 +186,8 @@ func (r *restore) all(ctx context.Context) error {
 		return fmt.Errorf("restore access keys: %w", err)
 	}
 	if hasPeople && !r.isScratch {
-		entry := people.Entry{Action: people.BackupRestored, Detail: string(r.out.From)}
-		if err := r.peopleIn().Note(ctx, people.Actor{}, entry); err != nil {
+		entry := audit.Entry{Action: audit.BackupRestored, Detail: string(r.out.From)}
+		if err := r.peopleIn().AuditLog().Record(ctx, people.Actor{}, entry); err != nil {
 			return fmt.Errorf("write the restore into the audit log: %w", err)
 		}
 	}
@@ -199,7 +200,7 @@ func (r *restore) all(ctx context.Context) error {
 func (r *restore) continueAuditLog(
 	ctx context.Context,
 ) (adapt func(*catalog.Setting) ([]byte, error), hasPeople bool, err error) {
-	var journal people.JournalRestore
+	var journal audit.Restore
 	err = r.each(ctx, func(rec *catalog.Record) error {
 		if rec.Setting == nil {
 			return nil

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/net/idna"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/lib/id"
 	"grange/internal/web/hostname"
@@ -140,7 +141,7 @@ func (s *Sites) takeDomain(ctx context.Context, by Requester, b *catalog.Bucket,
 	if err := s.checkClaim(ctx, v, hostname.Claim{Holder: holder, Privileged: by.Privileged}); err != nil {
 		return err
 	}
-	audited, err := s.o.People.Audited(ctx, by.Actor, people.SiteDomainAdded, b.Account, host+" → "+b.Name)
+	audited, err := s.o.People.Audited(ctx, by.Actor, audit.SiteDomainAdded, b.Account, host+" → "+b.Name)
 	if err != nil {
 		return err
 	}
@@ -162,7 +163,7 @@ func (s *Sites) freeDomain(ctx context.Context, by people.Actor, b *catalog.Buck
 	if owner, err := ownerOf(v, host); err != nil || owner.ID != b.ID {
 		return nil //nolint:nilerr // it is free, or another's
 	}
-	audited, err := s.o.People.Audited(ctx, by, people.SiteDomainRemoved, b.Account, host+" → "+b.Name)
+	audited, err := s.o.People.Audited(ctx, by, audit.SiteDomainRemoved, b.Account, host+" → "+b.Name)
 	if err != nil {
 		return err
 	}

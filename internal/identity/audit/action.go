@@ -1,0 +1,133 @@
+package audit
+
+// Action says what was done. The values are stored and shown in the admin API, so they never change.
+type Action string
+
+// What is done about people, groups, credentials and keys.
+const (
+	PersonCreated       Action = "person created"
+	PersonRenamed       Action = "person renamed"
+	PersonSuspended     Action = "person suspended"
+	PersonReinstated    Action = "person reinstated"
+	PersonLeft          Action = "person left"
+	PersonErased        Action = "person erased"
+	PersonConfirmed     Action = "person confirmed"
+	GrantsRevoked       Action = "grants revoked"
+	GroupCreated        Action = "group created"
+	GroupDeleted        Action = "group deleted"
+	GroupJoined         Action = "joined group"
+	GroupLeft           Action = "left group"
+	PasswordChanged     Action = "password changed"
+	CredentialsReset    Action = "credentials reset"
+	RecoveryCodeNew     Action = "new recovery code"
+	CodesOn             Action = "codes switched on"
+	CodesOff            Action = "codes switched off"
+	PasskeyCreated      Action = "passkey created"
+	PasskeyDeleted      Action = "passkey deleted"
+	AppPasswordCreated  Action = "app password created"
+	AppPasswordDeleted  Action = "app password deleted"
+	SSHKeyAdded         Action = "ssh key added"
+	SSHKeyDeleted       Action = "ssh key deleted"
+	KeyReopened         Action = "earlier key opened again"
+	SessionsEnded       Action = "logged out everywhere"
+	InvitationCreated   Action = "invitation created"
+	InvitationRevoked   Action = "invitation revoked"
+	RequestApproved     Action = "request approved"
+	RequestDismissed    Action = "request dismissed"
+	RecoveryLink        Action = "recovery link created"
+	ResetAddressChanged Action = "reset address changed"
+	EmailConfirmed      Action = "email confirmed"
+	RecoveryKeyAllowed  Action = "recovery key allowed"
+	RecoveryKeyRefused  Action = "recovery key refused"
+	RecoveryKeyUsed     Action = "recovery key used"
+	RecoveryKeySet      Action = "recovery key of the association set"
+	RulesChanged        Action = "rules changed"
+	ClientCreated       Action = "client created"
+	ClientChanged       Action = "client changed"
+	ClientDeleted       Action = "client deleted"
+	AccessKeyCreated    Action = "access key created"
+	AccessKeyChanged    Action = "access key changed"
+	AccessKeyRotated    Action = "access key has a new secret"
+	AccessKeyDeleted    Action = "access key deleted"
+	BucketGranted       Action = "rights on bucket granted"
+	BucketRevoked       Action = "rights on bucket revoked"
+	UserCreated         Action = "user created"
+	UserDeleted         Action = "user deleted"
+	UserPolicySet       Action = "policy of user set"
+	UserPolicyDeleted   Action = "policy of user deleted"
+)
+
+// What administrators do to the cluster.
+const (
+	MachineInvited     Action = "machine invited"
+	MachineAccepted    Action = "machine accepted"
+	MachineBlocked     Action = "machine blocked"
+	MachineRenamed     Action = "machine renamed"
+	MachineForgotten   Action = "machine forgotten"
+	MachineGivenKeys   Action = "machine given keys"
+	MachineRestarted   Action = "machine restarted"
+	SettingsChanged    Action = "cluster settings changed"
+	LayoutStaged       Action = "layout staged"
+	LayoutApplied      Action = "layout applied"
+	LayoutReverted     Action = "layout reverted"
+	BucketCreated      Action = "bucket created"
+	BucketDeleted      Action = "bucket deleted"
+	BucketLimited      Action = "bucket limited"
+	BucketCopiesChosen Action = "bucket copies chosen"
+	BucketConfigured   Action = "bucket configured"
+	RouteSet           Action = "route set"
+	RouteRemoved       Action = "route removed"
+	AlertTargetAdded   Action = "alert target added"
+	AlertTargetRemoved Action = "alert target removed"
+	WorkerPaused       Action = "worker paused"
+	WorkerResumed      Action = "worker resumed"
+	WorkerStarted      Action = "worker started"
+)
+
+// What is done about mail.
+const (
+	MailDomainAdded    Action = "mail domain added"
+	MailDomainChanged  Action = "mail domain changed"
+	MailDomainRemoved  Action = "mail domain removed"
+	MailAddressAdded   Action = "mail address added"
+	MailAddressChanged Action = "mail address changed"
+	MailAddressRemoved Action = "mail address removed"
+	MailLimitsSet      Action = "mail limits set"
+	SendingStopped     Action = "sending stopped"
+	SendingResumed     Action = "sending resumed"
+)
+
+// What is done about sites.
+const (
+	SiteDomainAdded   Action = "site domain added"
+	SiteDomainRemoved Action = "site domain removed"
+)
+
+// What is done about DNS.
+const (
+	DNSZoneAdded   Action = "dns zone added"
+	DNSZoneChanged Action = "dns zone changed"
+	DNSZoneRemoved Action = "dns zone removed"
+)
+
+// What is done about calendars and address books.
+const (
+	CollectionReadable  Action = "collection shared to read"
+	CollectionWritable  Action = "collection shared to write"
+	CollectionUnshared  Action = "collection unshared"
+	CalendarPublished   Action = "calendar published"
+	CalendarUnpublished Action = "calendar unpublished"
+	CalendarLinked      Action = "calendar link created"
+	CalendarLinkRevoked Action = "calendar link revoked"
+)
+
+// What is done about the association's own affairs.
+const (
+	AffairsChanged  Action = "affairs changed"
+	OfficeGiven     Action = "office given"
+	OfficeTaken     Action = "office taken"
+	RegisterChanged Action = "register changed"
+)
+
+// BackupRestored is the action of a restore in the audit log.
+const BackupRestored Action = "backup restored"

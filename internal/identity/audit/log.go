@@ -1,0 +1,208 @@
+// Package audit is the cluster's audit log: who granted, revoked or changed what. Entries are only ever added.
+//
+// An entry is first written as a catalog setting, "secret/journal/ID", so that it can commit in the same command as the
+// change that it records ([Entry.Pending]). [Log.Flush] later moves such pending entries to items of the partition
+// "journal", keyed by the catalog revision at which they were written. Readers see both as one log.
+package audit
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"grange/internal/cluster/catalog"
+	"grange/internal/store"
+	"grange/internal/store/record"
+)
+
+const (
+	// SettingPrefix begins the names of the catalog settings that hold pending entries.
+	SettingPrefix = "secret/journal/"
+	partitionKey  = "journal"
+	// scanPageSize is how many flushed entries are read at a time.
+	scanPageSize = 200
+)
+
+// Actor is who made a change.
+type Actor struct {
+	Person  string `json:"person,omitempty"`  // id; empty: an operator with the admin token, or the cluster itself
+	Name    string `json:"name,omitempty"`    // of the person then, or what else it was
+	Address string `json:"address,omitempty"` // from where
+}
+
+// Entry is one line of the audit log. Writers leave ID, Time, By and Key empty.
+type Entry struct {
+	ID     string    `json:"id"`
+	Time   time.Time `json:"time"` // by the clock of the node where it was done
+	By     Actor     `json:"by"`
+	Action Action    `json:"action"`
+	// Person and Group are the ids of those it is about, and Name is how the first of them was called.
+	Person string `json:"person,omitempty"`
+	Group  string `json:"group,omitempty"`
+	Name   string `json:"name,omitempty"`
+	Detail string `json:"detail,omitempty"`
+	// Key is the entry's place in the order, if that is pinned: see [Log.Pin].
+	Key string `json:"key,omitempty"`
+}
+
+// Pending returns the write that adds the entry to the log, for the catalog command that makes the change. position
+// orders the entries of one command, from 0.
+func (e Entry) Pending(by Actor, now time.Time, position int) catalog.SettingChange {
+	e.ID = fmt.Sprintf("%03d%s", position, strings.ToLower(rand.Text()))
+	e.Time = now.UTC().Truncate(time.Second)
+	e.By = by
+	return catalog.SettingChange{Name: SettingPrefix + e.ID, Value: record.Encode(&e)}
+}
+
+// Options are the parts of a Log. All are needed.
+type Options struct {
+	Store   *store.Store
+	Catalog *catalog.Client
+	// Bucket names the system bucket that holds flushed entries.
+	Bucket string
+	Now    func() time.Time
+}
+
+// Log reads and writes the audit log. It is safe for concurrent use.
+type Log struct{ o Options }
+
+// NewLog returns the audit log of a cluster.
+func NewLog(o Options) *Log { return &Log{o} }
+
+// Record adds an entry in a command of its own. A change to the catalog should carry [Entry.Pending] instead, so that
+// it is never there without its entry.
+func (l *Log) Record(ctx context.Context, by Actor, entry Entry) error {
+	if _, err := l.o.Catalog.SetSetting(ctx, entry.Pending(by, l.o.Now(), 0)); err != nil {
+		return fmt.Errorf("record %q in the audit log: %w", entry.Action, err)
+	}
+	return nil
+}
+
+// pendingEntry is an entry that is still in the catalog.
+type pendingEntry struct {
+	*Entry
+
+	setting catalog.Setting
+}
+
+// pendingEntries returns the entries that are still in the catalog, by their keys.
+func pendingEntries(v catalog.View) (map[string]pendingEntry, error) {
+	offset, err := readOffset(v)
+	if err != nil {
+		return nil, err
+	}
+	pending := make(map[string]pendingEntry)
+	err = v.EachSetting(SettingPrefix, func(s catalog.Setting) error {
+		entry, err := record.Decode[Entry](s.Value, s.Name)
+		if err == nil {
+			pending[entry.orderKey(offset, s.Revision)] = pendingEntry{entry, s}
+		}
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list pending entries: %w", err)
+	}
+	return pending, nil
+}
+
+// orderKey is the key of a pending entry whose setting has a revision. Keys sort in the order of the catalog's log.
+func (e *Entry) orderKey(offset, revision uint64) string {
+	if e.Key != "" {
+		return e.Key
+	}
+	return fmt.Sprintf("%020d-%s", offset+revision, e.ID)
+}
+
+func (l *Log) partition(ctx context.Context) (record.Partition, error) {
+	b, err := l.o.Store.SystemBucket(ctx, l.o.Bucket)
+	if err != nil {
+		return record.Partition{}, fmt.Errorf("open bucket %s: %w", l.o.Bucket, err)
+	}
+	return record.Partition{Store: l.o.Store, Bucket: b, Key: partitionKey}, nil
+}
+
+// Flush moves the pending entries out of the catalog, if there are at least minEntries. Several nodes may do so at
+// once.
+func (l *Log) Flush(ctx context.Context, minEntries int) error {
+	pending, err := pendingEntries(l.o.Catalog.View())
+	if err != nil || len(pending) < max(minEntries, 1) {
+		return err
+	}
+	flushed, err := l.partition(ctx)
+	if err != nil {
+		return err
+	}
+	for key, p := range pending {
+		p.Key = "" // the item's key has it
+		err := flushed.Change(ctx, record.Put(key, p.Entry, record.AsRead(0)))
+		if err != nil && !errors.Is(err, store.ErrPrecondition) {
+			return fmt.Errorf("store entry %s: %w", p.ID, err)
+		}
+		_, err = l.o.Catalog.SetSetting(ctx, catalog.SettingChange{Name: p.setting.Name, Expected: &p.setting.Revision})
+		if err != nil && !errors.Is(err, catalog.ErrConflict) {
+			return fmt.Errorf("delete pending entry %s: %w", p.ID, err)
+		}
+	}
+	return nil
+}
+
+// Page is a part of the audit log.
+type Page struct {
+	Entries []Entry // the latest first
+	Next    string  // where the next page begins; empty: there is none
+}
+
+// Read returns up to limit entries, from the latest on or from where a page ended. With a personID it returns only
+// those that are about that person or were made by her.
+func (l *Log) Read(ctx context.Context, from, personID string, limit int) (page Page, err error) {
+	// The catalog is read first, so that an entry that is flushed meanwhile is found in one place or the other.
+	v, err := l.o.Catalog.Read(ctx)
+	if err != nil {
+		return page, fmt.Errorf("read the catalog: %w", err)
+	}
+	pending, err := pendingEntries(v)
+	if err != nil {
+		return page, err
+	}
+	flushed, err := l.partition(ctx)
+	if err != nil {
+		return page, err
+	}
+	isWanted := func(e *Entry) bool { return personID == "" || e.Person == personID || e.By.Person == personID }
+	found := make(map[string]*Entry)
+	for key, p := range pending {
+		if isWanted(p.Entry) && (from == "" || key < from) {
+			found[key] = p.Entry
+		}
+	}
+	for before := from; len(found) <= limit; {
+		keys, entries, next, err := record.Latest[Entry](ctx, flushed, before, scanPageSize)
+		if err != nil {
+			return page, fmt.Errorf("list flushed entries: %w", err)
+		}
+		for i, key := range keys {
+			if found[key] == nil && isWanted(entries[i]) {
+				found[key] = entries[i]
+			}
+		}
+		if next == "" {
+			break
+		}
+		before = next
+	}
+	keys := slices.Sorted(maps.Keys(found))
+	slices.Reverse(keys)
+	for i, key := range keys {
+		if i == limit {
+			page.Next = keys[i-1]
+			break
+		}
+		page.Entries = append(page.Entries, *found[key])
+	}
+	return page, nil
+}

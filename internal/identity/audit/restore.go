@@ -1,0 +1,100 @@
+package audit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"grange/internal/cluster/catalog"
+	"grange/internal/lib/format"
+	"grange/internal/store/record"
+)
+
+// The audit log is ordered by the catalog's revision at which an entry was written. Two things break that order: a
+// restored cluster counts its revisions from the start again, and writing a pending entry again gives it a new one.
+// The first is met by an offset that is added to revisions, the second by pinning an entry's key into the entry. Both
+// need format.Five.
+
+const (
+	offsetSetting = catalog.PeopleSettings + "journal-offset"
+	// revisionsPerRestore is more than any catalog counts between two restores.
+	revisionsPerRestore = 1 << 40
+)
+
+type journalOffset struct {
+	Revisions uint64 `json:"revisions"`
+}
+
+func readOffset(v catalog.View) (uint64, error) {
+	offset, _, err := record.Setting[journalOffset](v, offsetSetting)
+	if errors.Is(err, record.ErrNotFound) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	return offset.Revisions, nil
+}
+
+// Pin makes the pending entries keep their order when their settings are written again.
+func (l *Log) Pin(ctx context.Context) error {
+	v := l.o.Catalog.View()
+	if f, err := v.Format(); err != nil || f < format.Five {
+		return err
+	}
+	pending, err := pendingEntries(v)
+	if err != nil {
+		return err
+	}
+	for key, one := range pending {
+		if one.Key != "" {
+			continue
+		}
+		one.Key = key
+		setting := one.setting
+		change := catalog.SettingChange{Name: setting.Name, Value: record.Encode(one.Entry), Expected: &setting.Revision}
+		if _, err := l.o.Catalog.SetSetting(ctx, change); err != nil && !errors.Is(err, catalog.ErrConflict) {
+			return fmt.Errorf("pin entry %s: %w", one.ID, err)
+		}
+	}
+	return nil
+}
+
+// Restore adapts the settings of a backup, so that its audit log keeps its order and later entries follow it.
+// Pass all settings to Scan, then write Offset, then write what Adapt returns for each.
+type Restore struct{ offset uint64 }
+
+// Scan finds the offset of the cluster that was backed up.
+func (r *Restore) Scan(s *catalog.Setting) error {
+	if s.Name != offsetSetting {
+		return nil
+	}
+	offset, err := record.Decode[journalOffset](s.Value, s.Name)
+	if err == nil {
+		r.offset = offset.Revisions
+	}
+	return err
+}
+
+// Offset is the setting that places the restored cluster's entries behind those of the backup.
+func (r *Restore) Offset() catalog.SettingChange {
+	offset := journalOffset{Revisions: r.offset + revisionsPerRestore}
+	return catalog.SettingChange{Name: offsetSetting, Value: record.Encode(&offset)}
+}
+
+// Adapt returns the value to restore for a setting of the backup.
+func (r *Restore) Adapt(s *catalog.Setting) ([]byte, error) {
+	if s.Name == offsetSetting {
+		return r.Offset().Value, nil
+	}
+	if !strings.HasPrefix(s.Name, SettingPrefix) {
+		return s.Value, nil
+	}
+	one, err := record.Decode[Entry](s.Value, s.Name)
+	if err != nil {
+		return nil, err
+	}
+	one.Key = one.orderKey(r.offset, s.Revision)
+	return record.Encode(one), nil
+}

@@ -1,0 +1,39 @@
+package people
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
+)
+
+// AuditLog returns the cluster's audit log, which shares the bucket of people.
+func (s *People) AuditLog() *audit.Log { return s.auditLog }
+
+// note adds an entry to the audit log, in the same catalog command as the change that it records.
+func (e *edit) note(entry audit.Entry) {
+	change := entry.Pending(e.by, e.now, e.noted)
+	e.set(change.Name, change.Value, 0)
+	e.noted++
+}
+
+// Tidy moves entries of the audit log out of the catalog, forgets old invitations and requests, and erases those who
+// left long ago. One node does it from time to time; two do no harm.
+func (s *People) Tidy(ctx context.Context) error {
+	return errors.Join(
+		s.eraseLate(ctx), s.flushAuditLog(ctx), s.forgetInvitations(ctx), s.forgetTickets(ctx), s.forgetRequests(ctx),
+	)
+}
+
+func (s *People) flushAuditLog(ctx context.Context) error {
+	minEntries := 1
+	if _, err := s.o.Catalog.View().Setting(changedSetting); errors.Is(err, catalog.ErrNotFound) {
+		minEntries = 200 // a store with a few keys and no people needs no bucket for them
+	}
+	if err := s.auditLog.Flush(ctx, minEntries); err != nil {
+		return fmt.Errorf("flush the audit log: %w", err)
+	}
+	return nil
+}
