@@ -1,6 +1,7 @@
 package message
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -21,6 +22,29 @@ func TestSafeHTMLKeepsTheLookAndTheLinks(t *testing.T) {
 		`<a href="mailto:a" target="_blank" rel="noopener noreferrer">a</a>`
 	if got != want {
 		t.Error(got)
+	}
+}
+
+func TestSafeHTMLSurvivesWhatBluemondayAloneGetsWrong(t *testing.T) {
+	for in, want := range map[string]string{
+		`</title><script>x</script>a<frame><object>b`:   `ab`,
+		`<style/>p>b{content:"<b>"}</style>`:            `<style>p>b{content:"\3c b>"}</style>`,
+		`<xmp><img src=x></xmp>`:                        `&lt;img src=x&gt;`,
+		`<a target=_top rel=opener href=/logout>a</a>`:  `<a>a</a>`,
+		`<img src=http://far.test/a srcset=b alt=text>`: `<img alt="text">`,
+	} {
+		if got := safeHTML(t, in); got != want {
+			t.Errorf("%s: got %s, want %s", in, got, want)
+		}
+	}
+}
+
+func TestSafeHTMLStopsAtAnOversizedToken(t *testing.T) {
+	var out strings.Builder
+	in := `<p>a</p><p title="` + strings.Repeat("x", 2*maxTokenBytes) + `">b`
+	err := WriteSafeHTML(&out, strings.NewReader(in), nil)
+	if !errors.Is(err, ErrCut) || out.String() != "<p>a</p>" {
+		t.Errorf("got %.40q, %v", out.String(), err)
 	}
 }
 
