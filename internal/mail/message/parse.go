@@ -18,11 +18,16 @@ const (
 	maxDepth          = 50
 	maxParts          = 5000
 	maxBoundaryBytes  = 256
+	parseBufferBytes  = 32 << 10
 )
 
-// Parse reads a message once, and gives the tree of its parts. The parts read from c later.
+// Parse reads a message once, and gives the tree of its parts. The parts read from c later. The tree of a
+// *Message is shared between callers, who must not change it.
 func Parse(c Content) (*Part, error) {
-	p := newParser(c, 32<<10)
+	if m, ok := c.(*Message); ok {
+		return m.root()
+	}
+	p := newParser(c, 0, parseBufferBytes)
 	root := p.part("text/plain", 0)
 	if p.err != nil {
 		return nil, p.err
@@ -32,7 +37,7 @@ func Parse(c Content) (*Part, error) {
 
 // ParseHeader reads the header only. Of the part that it gives, Header and the offsets are set.
 func ParseHeader(c Content) (*Part, error) {
-	p := newParser(c, 4<<10)
+	p := newParser(c, 0, 4<<10)
 	root := p.header()
 	root.End = c.Size()
 	return root, p.err
@@ -56,8 +61,11 @@ type parser struct {
 	parts, headerBytes int
 }
 
-func newParser(c Content, buffer int64) *parser {
-	p := &parser{content: c, in: bufio.NewReaderSize(Reader(c), int(min(buffer, c.Size()+1))), atStart: true}
+// newParser starts at an offset, which must be the beginning of a line.
+func newParser(c Content, offset, bufferBytes int64) *parser {
+	size := c.Size() - offset
+	in := bufio.NewReaderSize(io.NewSectionReader(c, offset, size), int(min(bufferBytes, size+1)))
+	p := &parser{content: c, in: in, offset: offset, atStart: true}
 	p.next()
 	return p
 }
@@ -120,7 +128,11 @@ func (p *parser) header() *Part {
 
 func (p *parser) part(defaultType string, depth int) *Part {
 	p.parts++
-	part := p.header()
+	return p.body(p.header(), defaultType, depth)
+}
+
+// body completes a part whose header has been read.
+func (p *parser) body(part *Part, defaultType string, depth int) *Part {
 	firstLine := p.lines
 	mediaType, params := ParseParams(part.Header.Get("Content-Type"))
 	if kind, subtype, _ := strings.Cut(mediaType, "/"); kind == "" || subtype == "" {
