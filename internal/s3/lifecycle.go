@@ -5,12 +5,12 @@ import (
 	"crypto/rand"
 	"errors"
 	"net/http"
-	"sync"
 	"time"
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/object"
 	"grange/internal/lib/id"
+	"grange/internal/lib/lru"
 	"grange/internal/store/lifecycle"
 )
 
@@ -173,8 +173,11 @@ const lifecyclesMax = 256
 // lifecycles keeps the rules of buckets as they were parsed, with the text that they are of.
 type lifecycles struct {
 	calendar lifecycle.Calendar
-	mu       sync.Mutex
-	ready    map[id.Bucket]readyLifecycle
+	ready    *lru.Cache[id.Bucket, readyLifecycle]
+}
+
+func newLifecycles(c lifecycle.Calendar) lifecycles {
+	return lifecycles{c, &lru.Cache[id.Bucket, readyLifecycle]{MaxCost: lifecyclesMax}}
 }
 
 type readyLifecycle struct {
@@ -189,19 +192,14 @@ func (l *lifecycles) of(b *catalog.Bucket) *lifecycle.Configuration {
 	if !ok {
 		return nil
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if r, ok := l.ready[b.ID]; ok && bytes.Equal(r.text, text) {
+	if r, ok := l.ready.Get(b.ID); ok && bytes.Equal(r.text, text) {
 		return r.rules
 	}
 	rules, err := lifecycle.Decode(text)
 	if err != nil {
 		return nil
 	}
-	if l.ready == nil || len(l.ready) >= lifecyclesMax {
-		l.ready = make(map[id.Bucket]readyLifecycle)
-	}
-	l.ready[b.ID] = readyLifecycle{text, rules}
+	l.ready.Put(b.ID, readyLifecycle{text, rules})
 	return rules
 }
 

@@ -121,7 +121,7 @@ func New(o Options) *Server {
 		keepAliveEvery: cmp.Or(o.KeepAlive, 10*time.Second),
 		hostID:         cmp.Or(o.HostID, "grange"),
 		events:         o.Events,
-		lifecycle:      lifecycles{calendar: lifecycle.Calendar{Day: o.LifecycleDay}},
+		lifecycle:      newLifecycles(lifecycle.Calendar{Day: o.LifecycleDay}),
 		tracer:         o.Tracer,
 		accessLog:      o.AccessLog,
 		drains:         make(chan struct{}, drainsMax),

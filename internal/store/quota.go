@@ -31,12 +31,6 @@ const (
 	bucketsAtATime = 8
 )
 
-// usage remembers what accounts with a limit have.
-type usage struct {
-	sync.Mutex
-	of map[id.Account]*counted
-}
-
 // counted is what the buckets of an account hold, in bytes.
 type counted struct {
 	sync.Mutex
@@ -96,17 +90,9 @@ func sum(bytes map[id.Bucket]int64) (total int64) {
 }
 
 func (s *Store) countedOf(a id.Account) *counted {
-	s.usage.Lock()
-	defer s.usage.Unlock()
-	c := s.usage.of[a]
-	if c == nil {
-		if len(s.usage.of) >= accountsCounted {
-			clear(s.usage.of)
-		}
-		c = &counted{admitted: map[id.Bucket]int64{}, inFlight: map[id.Bucket]int64{}}
-		s.usage.of[a] = c
-	}
-	return c
+	return s.usage.GetOrCreate(a, func() *counted {
+		return &counted{admitted: map[id.Bucket]int64{}, inFlight: map[id.Bucket]int64{}}
+	})
 }
 
 // recount renews the counts. Where that fails the last ones hold: a bucket that is away must not stop the others.

@@ -15,6 +15,7 @@ import (
 	"grange/internal/cluster/index/engine"
 	"grange/internal/cluster/replica"
 	"grange/internal/lib/id"
+	"grange/internal/lib/lru"
 	"grange/internal/lib/seal"
 )
 
@@ -96,10 +97,10 @@ type parts struct {
 	settings Settings
 	layouts  Layouts
 	leads    func(id.Group) bool
-	disks    block.Store         // nil: none
-	memory   *semaphore.Weighted // of bodies, in bytes
-	ahead    *semaphore.Weighted // of what is read ahead, in bytes
-	usage    usage               // of accounts
+	disks    block.Store                     // nil: none
+	memory   *semaphore.Weighted             // of bodies, in bytes
+	ahead    *semaphore.Weighted             // of what is read ahead, in bytes
+	usage    lru.Cache[id.Account, *counted] // of accounts with a limit
 }
 
 // New puts a store together. It starts nothing; Workers lists what should run beside it.
@@ -118,7 +119,7 @@ func New(o Options) *Store {
 		layouts:  o.Layouts,
 		leads:    o.Leads,
 		disks:    o.Local,
-		usage:    usage{of: map[id.Account]*counted{}},
+		usage:    lru.Cache[id.Account, *counted]{MaxCost: accountsCounted},
 	}
 	if s.now == nil {
 		s.now = time.Now

@@ -8,9 +8,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 	_ "time/tzdata" // for machines without a database of zones
+
+	"grange/internal/lib/lru"
 )
 
 const (
@@ -19,26 +20,15 @@ const (
 	transitionsMax = 1500
 )
 
-// zoneCache holds zones by their name or by the hash of their definition. It is emptied when it is full.
-var zoneCache struct {
-	sync.Mutex
-	zones map[string]*time.Location
-}
+// zoneCache holds zones by their name or by the hash of their definition.
+var zoneCache = lru.Cache[string, *time.Location]{MaxCost: zonesCachedMax}
 
 func cachedZone(key string, load func() *time.Location) *time.Location {
-	zoneCache.Lock()
-	zone, ok := zoneCache.zones[key]
-	zoneCache.Unlock()
-	if ok {
-		return zone
+	zone, ok := zoneCache.Get(key)
+	if !ok {
+		zone = load()
+		zoneCache.Put(strings.Clone(key), zone)
 	}
-	zone = load()
-	zoneCache.Lock()
-	defer zoneCache.Unlock()
-	if zoneCache.zones == nil || len(zoneCache.zones) >= zonesCachedMax {
-		zoneCache.zones = map[string]*time.Location{}
-	}
-	zoneCache.zones[strings.Clone(key)] = zone
 	return zone
 }
 

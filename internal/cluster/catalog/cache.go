@@ -1,6 +1,10 @@
 package catalog
 
-import "sync"
+import (
+	"sync"
+
+	"grange/internal/lib/lru"
+)
 
 const (
 	cacheBytesMax = 8 << 20
@@ -14,8 +18,7 @@ type cache struct {
 	mu struct {
 		sync.RWMutex
 		revision uint64
-		bytes    int
-		entries  map[cacheKey]cacheEntry
+		entries  lru.Cache[cacheKey, cacheEntry]
 	}
 }
 
@@ -31,7 +34,8 @@ type cacheEntry struct {
 
 func newCache() *cache {
 	c := new(cache)
-	c.mu.entries = make(map[cacheKey]cacheEntry)
+	c.mu.entries.MaxCost = cacheBytesMax
+	c.mu.entries.Cost = func(_ cacheKey, e cacheEntry) int64 { return int64(e.bytes) }
 	return c
 }
 
@@ -72,7 +76,7 @@ func (c *cache) get(revision uint64, key cacheKey) (any, bool) {
 	if c.mu.revision != revision {
 		return nil, false
 	}
-	e, ok := c.mu.entries[key]
+	e, ok := c.mu.entries.Get(key)
 	return e.value, ok
 }
 
@@ -84,23 +88,8 @@ func (c *cache) put(revision uint64, key cacheKey, e cacheEntry) {
 		return
 	}
 	if revision > c.mu.revision {
-		clear(c.mu.entries)
-		c.mu.revision, c.mu.bytes = revision, 0
+		c.mu.entries.Clear()
+		c.mu.revision = revision
 	}
-	c.dropLocked(key)
-	for other := range c.mu.entries { // any will do
-		if c.mu.bytes+e.bytes <= cacheBytesMax {
-			break
-		}
-		c.dropLocked(other)
-	}
-	c.mu.entries[key] = e
-	c.mu.bytes += e.bytes
-}
-
-func (c *cache) dropLocked(key cacheKey) {
-	if e, ok := c.mu.entries[key]; ok {
-		c.mu.bytes -= e.bytes
-		delete(c.mu.entries, key)
-	}
+	c.mu.entries.Put(key, e)
 }

@@ -18,6 +18,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/dns/dnsprovider/backend"
+	"grange/internal/lib/lru"
 )
 
 // Errors whose texts are for operators.
@@ -53,15 +54,15 @@ type Service struct {
 	o  Options
 	mu struct {
 		sync.Mutex
-		clients map[backend.Account]*backend.Client // zones of one account share its rate limits
-		busy    map[string]chan struct{}            // by zone; closed when the zone is free
+		clients lru.Cache[backend.Account, *backend.Client] // zones of one account share its rate limits
+		busy    map[string]chan struct{}                    // by zone; closed when the zone is free
 	}
 }
 
 // New makes the service. Nothing is changed at a provider before Run.
 func New(o Options) *Service {
 	s := &Service{o: o}
-	s.mu.clients = map[backend.Account]*backend.Client{}
+	s.mu.clients.MaxCost = 2 * maxZones // with room for credentials that were refused or replaced
 	s.mu.busy = map[string]chan struct{}{}
 	return s
 }
@@ -359,17 +360,14 @@ func (s *Service) wanted(ctx context.Context, z *storedZone) (records []libdns.R
 func (s *Service) client(account backend.Account) (*backend.Client, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if client, ok := s.mu.clients[account]; ok {
+	if client, ok := s.mu.clients.Get(account); ok {
 		return client, nil
 	}
 	client, err := backend.New(account, s.o.Transport)
 	if err != nil {
 		return nil, err
 	}
-	if len(s.mu.clients) >= 2*maxZones { // most are of credentials that were refused or replaced
-		clear(s.mu.clients)
-	}
-	s.mu.clients[account] = client
+	s.mu.clients.Put(account, client)
 	return client, nil
 }
 

@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"grange/internal/lib/lru"
 )
 
 // SecretFunc returns the secret of an access key. token is the session token (x-amz-security-token) that came with it,
@@ -90,13 +92,15 @@ type Result struct {
 // Verifier verifies requests. It may be used concurrently.
 type Verifier struct {
 	settings Settings
-	keys     *keyCache
+	// keys caches signing keys, as deriving one costs four HMACs. Only keys that verified a signature enter it, so that
+	// no one without a secret can evict others.
+	keys *lru.Cache[keyID, *signingKey]
 }
 
 // New returns a verifier.
 func New(settings Settings) *Verifier {
 	settings = settings.withDefaults()
-	return &Verifier{settings: settings, keys: newKeyCache(settings.KeysMax)}
+	return &Verifier{settings: settings, keys: &lru.Cache[keyID, *signingKey]{MaxCost: int64(settings.KeysMax)}}
 }
 
 // claim is what a signed request says about itself, before it is believed.
@@ -178,8 +182,7 @@ func (v *Verifier) authenticate(
 		return nil, err
 	}
 	id := keyID{c, sha256.Sum256([]byte(secret))}
-	key := v.keys.get(id)
-	remembered := key != nil
+	key, remembered := v.keys.Get(id)
 	if !remembered {
 		key = deriveKey(secret, c)
 	}
@@ -187,7 +190,7 @@ func (v *Verifier) authenticate(
 		return nil, errMismatch
 	}
 	if !remembered {
-		v.keys.put(id, key)
+		v.keys.Put(id, key)
 	}
 	return key, nil
 }

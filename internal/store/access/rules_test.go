@@ -285,12 +285,12 @@ func TestCacheGivesWhatTheTextSays(t *testing.T) {
 		})
 	}
 	workers.Wait()
-	if c.mu.bytes > cacheBytesMax || c.mu.bytes == 0 {
-		t.Errorf("%d bytes are kept", c.mu.bytes)
+	if c.documents.TotalCost() > cacheBytesMax || c.documents.TotalCost() == 0 {
+		t.Errorf("%d bytes are kept", c.documents.TotalCost())
 	}
-	before := c.mu.bytes
-	if r := NewRules(&c, withDocuments(PolicyDocument, "{")); r.Broken == nil || c.mu.bytes != before {
-		t.Errorf("a broken document: %v, %d bytes", r.Broken, c.mu.bytes)
+	before := c.documents.TotalCost()
+	if r := NewRules(&c, withDocuments(PolicyDocument, "{")); r.Broken == nil || c.documents.TotalCost() != before {
+		t.Errorf("a broken document: %v, %d bytes", r.Broken, c.documents.TotalCost())
 	}
 }
 

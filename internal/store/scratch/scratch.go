@@ -8,7 +8,6 @@ package scratch
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 
 	"grange/internal/cluster/block"
@@ -17,6 +16,7 @@ import (
 	"grange/internal/cluster/replica"
 	"grange/internal/lib/id"
 	"grange/internal/lib/kv"
+	"grange/internal/lib/lru"
 	"grange/internal/lib/seal"
 	"grange/internal/raft/raftgroup"
 	"grange/internal/store"
@@ -47,7 +47,8 @@ func New(ctx context.Context, o Options) (*store.Store, *catalog.Client, error) 
 	}
 	return store.New(store.Options{
 		Replicas: replica.New(replica.Options{Proposer: groups, State: o.DB, Catalog: client}),
-		Catalog:  client, Blocks: &backedBlocks{read: o.ReadBlock}, Ring: ring, Full: o.Full,
+		Blocks:   &backedBlocks{read: o.ReadBlock, recent: lru.Cache[id.Hash, []byte]{MaxCost: cachedBlocks}},
+		Catalog:  client, Ring: ring, Full: o.Full,
 		Settings: store.Settings{ReadMemory: 2 * block.SizeMax},
 	}), client, nil
 }
@@ -93,26 +94,21 @@ const cachedBlocks = 3
 type backedBlocks struct {
 	read func(context.Context, id.Hash) ([]byte, error)
 
-	mu     sync.Mutex
-	recent []cachedBlock // the newest first
-}
-
-type cachedBlock struct {
-	hash id.Hash
-	data []byte
+	mu     sync.Mutex // held while a block is read, so that it is read once
+	recent lru.Cache[id.Hash, []byte]
 }
 
 func (b *backedBlocks) get(ctx context.Context, hash id.Hash) ([]byte, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if i := slices.IndexFunc(b.recent, func(c cachedBlock) bool { return c.hash == hash }); i >= 0 {
-		return b.recent[i].data, nil
+	if data, ok := b.recent.Get(hash); ok {
+		return data, nil
 	}
 	data, err := b.read(ctx, hash)
 	if err != nil {
 		return nil, err
 	}
-	b.recent = slices.Insert(b.recent[:min(len(b.recent), cachedBlocks-1)], 0, cachedBlock{hash, data})
+	b.recent.Put(hash, data)
 	return data, nil
 }
 

@@ -4,10 +4,10 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"sync"
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/lib/lru"
 	"grange/internal/lib/panics"
 )
 
@@ -33,10 +33,8 @@ var (
 type locks struct {
 	catalog Catalog
 	keep    time.Duration // lockFor; less in tests
-	mu      struct {
-		sync.Mutex
-		seen map[string]sighting
-	}
+	// seen holds the locks of others by name. One that is evicted is seen anew, which only delays its takeover.
+	seen lru.Cache[string, sighting]
 }
 
 // sighting is when a lock of somebody else was first seen as it is.
@@ -58,7 +56,7 @@ type lock struct {
 
 func newLocks(c Catalog) *locks {
 	l := &locks{catalog: c, keep: lockFor}
-	l.mu.seen = map[string]sighting{}
+	l.seen.MaxCost = sightingsMax
 	return l
 }
 
@@ -106,15 +104,10 @@ func (l *locks) take(ctx context.Context, name string) (context.Context, *lock, 
 
 // expired tells that the owner of a lock has been silent for too long.
 func (l *locks) expired(name string, revision uint64) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if s, ok := l.mu.seen[name]; ok && s.revision == revision {
+	if s, ok := l.seen.Get(name); ok && s.revision == revision {
 		return time.Since(s.at) > l.keep
 	}
-	if len(l.mu.seen) >= sightingsMax {
-		clear(l.mu.seen) // they are seen again; that only takes longer
-	}
-	l.mu.seen[name] = sighting{revision, time.Now()}
+	l.seen.Put(name, sighting{revision, time.Now()})
 	return false
 }
 

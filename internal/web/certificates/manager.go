@@ -16,6 +16,7 @@ import (
 
 	"github.com/caddyserver/certmagic"
 
+	"grange/internal/lib/lru"
 	"grange/internal/lib/panics"
 )
 
@@ -102,8 +103,8 @@ type Manager struct {
 	o         Options
 	log       *slog.Logger
 	locks     *locks
-	authority *authority // while Run runs
-	loaded    cache
+	authority *authority              // while Run runs
+	loaded    lru.Cache[string, pair] // by the name on the certificate
 	queue     chan *pending
 	waiting   chan struct{} // a place for each handshake that waits
 	lookups   chan struct{}
@@ -147,7 +148,7 @@ func New(o Options) *Manager {
 		o: o, log: o.Logger, locks: newLocks(o.Catalog), queue: make(chan *pending, queueMax),
 		waiting: make(chan struct{}, waitingMax), lookups: make(chan struct{}, lookupsMax),
 	}
-	m.loaded.mu.pairs = map[string]pair{}
+	m.loaded.MaxCost = maxLoadedPairs
 	m.mu.pending = map[string]*pending{}
 	return m
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/mholt/acmez/v3"
@@ -98,16 +97,8 @@ func (m *Manager) own(name string) *tls.Certificate {
 	return own
 }
 
-// loadedMax bounds the certificates that are kept ready, of some 10 KB each.
-const loadedMax = 256
-
-// cache keeps certificates as handshakes want them.
-type cache struct {
-	mu struct {
-		sync.Mutex
-		pairs map[string]pair // by the name on the certificate
-	}
-}
+// maxLoadedPairs bounds the certificates that are kept parsed for handshakes, of some 10 KB each.
+const maxLoadedPairs = 256
 
 type pair struct {
 	revision    uint64 // of the setting that it was read from
@@ -125,17 +116,16 @@ func (m *Manager) find(name string) (*tls.Certificate, error) {
 		} else if err != nil {
 			return nil, err
 		}
-		if c, err := m.loaded.open(on, s); c != nil || err != nil {
+		if c, err := m.load(on, s); c != nil || err != nil {
 			return c, err
 		}
 	}
 	return nil, nil //nolint:nilnil // most callers ask whether there is one
 }
 
-func (c *cache) open(name string, s catalog.Setting) (*tls.Certificate, error) {
-	c.mu.Lock()
-	known, ok := c.mu.pairs[name]
-	c.mu.Unlock()
+// load parses the certificate in a setting, unless that revision is cached.
+func (m *Manager) load(name string, s catalog.Setting) (*tls.Certificate, error) {
+	known, ok := m.loaded.Get(name)
 	if ok && known.revision == s.Revision {
 		return known.certificate, nil
 	}
@@ -147,15 +137,7 @@ func (c *cache) open(name string, s catalog.Setting) (*tls.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for other := range c.mu.pairs { // any will do
-		if len(c.mu.pairs) < loadedMax {
-			break
-		}
-		delete(c.mu.pairs, other)
-	}
-	c.mu.pairs[name] = pair{s.Revision, opened}
+	m.loaded.Put(name, pair{s.Revision, opened})
 	return opened, nil
 }
 

@@ -18,13 +18,13 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
-	"sync"
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/engine"
 	"grange/internal/identity/password"
 	"grange/internal/identity/people"
 	"grange/internal/lib/id"
+	"grange/internal/lib/lru"
 	"grange/internal/store"
 	"grange/internal/store/access"
 	"grange/internal/web/hostname"
@@ -92,14 +92,15 @@ type Options struct {
 
 // Sites are those of a cluster. All methods may be called concurrently.
 type Sites struct {
-	o         Options
-	passwords passwords
-	found     places
+	o Options
+	// verifiedPasswords holds digests of a stored password hash with the password that matched it.
+	verifiedPasswords *lru.Cache[[32]byte, struct{}]
+	found             places
 }
 
 // New needs all options.
 func New(o Options) *Sites {
-	return &Sites{o: o, passwords: passwords{hasher: o.Passwords, mu: new(sync.Mutex), known: map[[32]byte]bool{}}}
+	return &Sites{o: o, verifiedPasswords: &lru.Cache[[32]byte, struct{}]{MaxCost: maxVerifiedPasswords}}
 }
 
 // Settings are what a site has besides its website configuration.

@@ -1,14 +1,13 @@
 package static
 
 import (
-	"container/list"
 	"errors"
 	"io"
-	"sync"
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/object"
 	"grange/internal/lib/id"
+	"grange/internal/lib/lru"
 	"grange/internal/store"
 	"grange/internal/web/site"
 )
@@ -34,13 +33,6 @@ type fileKey struct {
 	encoding string
 }
 
-type entry struct {
-	fileKey
-	*file
-
-	revision revision // at which the file was this one
-}
-
 const (
 	// entryBytes is about what an entry takes besides its key and its content.
 	entryBytes = 512
@@ -48,97 +40,49 @@ const (
 	partOfMemory = 8
 )
 
-// files are those that were shown lately, within a bound of memory.
-type files struct {
-	max int64
-	mu  struct {
-		sync.Mutex
-		entries map[fileKey]*list.Element // of *entry
-		order   list.List                 // the one that was shown last first
-		bytes   int64
-	}
+// maxCachedSites is how many parsed sites are kept.
+const maxCachedSites = 10_000
+
+// fileCache holds the files that were served lately, within a bound of memory.
+type fileCache struct {
+	entries lru.Cache[fileKey, cachedFile]
 }
 
-func newFiles(memory int64) *files {
-	f := &files{max: memory}
-	f.mu.entries = map[fileKey]*list.Element{}
+type cachedFile struct {
+	*file
+
+	revision revision // of the bucket when the file was read
+}
+
+func newFileCache(maxBytes int64) *fileCache {
+	f := new(fileCache)
+	f.entries.MaxCost = maxBytes
+	f.entries.Cost = func(k fileKey, e cachedFile) int64 { return entryBytes + int64(len(k.key)+len(e.content)) }
 	return f
 }
 
-// largest is up to which size a content is kept.
-func (f *files) largest() int64 { return f.max / partOfMemory }
+// largest is the size up to which a content is cached.
+func (f *fileCache) largest() int64 { return f.entries.MaxCost / partOfMemory }
 
-func weight(e *entry) int64 { return entryBytes + int64(len(e.key)) + int64(len(e.content)) }
-
-// get is what is remembered of a file, and whether that holds at the revision.
-func (f *files) get(k fileKey, at revision) (*file, bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	e, ok := f.mu.entries[k]
-	if !ok {
-		return nil, false
-	}
-	f.mu.order.MoveToFront(e)
-	have := e.Value.(*entry)
-	return have.file, at.seq > 0 && have.revision == at
+// get returns the cached file, or nil, and whether it is current at the revision.
+func (f *fileCache) get(k fileKey, at revision) (_ *file, isCurrent bool) {
+	e, ok := f.entries.Get(k)
+	return e.file, ok && at.seq > 0 && e.revision == at
 }
 
-// put remembers a file as it is at a revision.
-func (f *files) put(k fileKey, one *file, at revision) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if old, ok := f.mu.entries[k]; ok {
-		f.dropLocked(old)
+func (f *fileCache) put(k fileKey, one *file, at revision) { f.entries.Put(k, cachedFile{one, at}) }
+
+// readSite parses the documents of a bucket. The result is cached for as long as the catalog returns the same record.
+func (s *Server) readSite(b *catalog.Bucket) (*site.Site, error) {
+	if cached, ok := s.sites.Get(b.ID); ok && cached.Bucket == b {
+		return cached, nil
 	}
-	e := &entry{k, one, at}
-	f.mu.entries[k] = f.mu.order.PushFront(e)
-	f.mu.bytes += weight(e)
-	for f.mu.bytes > f.max {
-		f.dropLocked(f.mu.order.Back())
-	}
-}
-
-func (f *files) forget(k fileKey) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if old, ok := f.mu.entries[k]; ok {
-		f.dropLocked(old)
-	}
-}
-
-func (f *files) dropLocked(e *list.Element) {
-	gone := f.mu.order.Remove(e).(*entry)
-	delete(f.mu.entries, gone.fileKey)
-	f.mu.bytes -= weight(gone)
-}
-
-// readSites remembers what the documents of buckets say, as long as the catalog gives the same record.
-type readSites struct {
-	mu sync.Mutex
-	of map[id.Bucket]*site.Site
-}
-
-// sitesKnown is how many sites are remembered.
-const sitesKnown = 10_000
-
-func (s *readSites) read(b *catalog.Bucket) (*site.Site, error) {
-	s.mu.Lock()
-	have := s.of[b.ID]
-	s.mu.Unlock()
-	if have != nil && have.Bucket == b {
-		return have, nil
-	}
-	one, err := site.Read(b)
+	parsed, err := site.Read(b)
 	if err != nil {
 		return nil, err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.of) >= sitesKnown {
-		clear(s.of)
-	}
-	s.of[b.ID] = one
-	return one, nil
+	s.sites.Put(b.ID, parsed)
+	return parsed, nil
 }
 
 // file looks a file up, as it was at the moment that the call shows.
@@ -169,7 +113,7 @@ func (s *Server) remember(k fileKey, f *file, at revision) {
 	if f.found {
 		to, other = other, to
 	}
-	other.forget(k)
+	other.entries.Delete(k)
 	to.put(k, f, at)
 }
 

@@ -23,6 +23,7 @@ import (
 	"grange/internal/identity/people"
 	"grange/internal/lib/admission"
 	"grange/internal/lib/id"
+	"grange/internal/lib/lru"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/trace"
 	"grange/internal/netx/cors"
@@ -79,9 +80,9 @@ type RequestEnd struct {
 type Server struct {
 	o         Options
 	budget    *admission.Budget
-	files     *files
-	absent    *files // those that are not there: paths that somebody makes up push no page out
-	sites     readSites
+	files     *fileCache
+	absent    *fileCache // those that are not there: paths that somebody makes up push no page out
+	sites     lru.Cache[id.Bucket, *site.Site]
 	pins      pins
 	documents access.Cache
 	keys      *auth.Signatures
@@ -98,9 +99,10 @@ func New(o Options) *Server {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	s := &Server{
-		o: o, budget: admission.NewBudget(cmp.Or(o.RequestsMax, 256), o.Memory), files: newFiles(o.Memory),
-		absent: newFiles(o.Memory / 16),
-		sites:  readSites{of: map[id.Bucket]*site.Site{}},
+		o: o, budget: admission.NewBudget(cmp.Or(o.RequestsMax, 256), o.Memory), files: newFileCache(o.Memory),
+		absent: newFileCache(o.Memory / 16),
+		sites:  lru.Cache[id.Bucket, *site.Site]{MaxCost: maxCachedSites},
+		pins:   pins{lru.Cache[uint64, pin]{MaxCost: maxPins}},
 	}
 	s.keys = auth.NewSignatures(&s.documents, sigv4.Settings{
 		Service: "s3", Region: o.Region, StrictRegion: o.StrictRegion, Now: time.Now,
@@ -203,7 +205,7 @@ func (c *call) attempt() error {
 	if err != nil {
 		return err
 	}
-	if c.site, err = c.server.sites.read(b); err != nil {
+	if c.site, err = c.server.readSite(b); err != nil {
 		return err
 	}
 	if c.place.Domain != "" && !slices.Contains(c.site.Domains, c.place.Domain) {

@@ -15,65 +15,22 @@ const (
 	// windowSize is how much of a pack is read at a time where chunks are small: those that were written together are
 	// mostly wanted together.
 	windowSize = 1 << 20
-	// windowsMax is how many windows are kept.
-	windowsMax = 16
+	// maxWindows is how many windows are kept.
+	maxWindows = 16
 	// largeChunk is the length from which a chunk is read by itself.
 	largeChunk = windowSize / 2
 )
-
-// windows are pieces of packs that were read lately.
-type windows struct {
-	mu    sync.Mutex
-	clock int
-	kept  map[windowAt]*window // at most windowsMax
-}
 
 type windowAt struct {
 	pack packID
 	at   uint32 // of the window's first byte, in windows
 }
 
+// window is a piece of a pack.
 type window struct {
 	once sync.Once
 	data []byte
 	err  error
-	used int
-}
-
-func (w *windows) get(at windowAt) *window {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.clock++
-	found := w.kept[at]
-	if found == nil {
-		if w.kept == nil {
-			w.kept = map[windowAt]*window{}
-		}
-		if len(w.kept) >= windowsMax {
-			w.dropOldest()
-		}
-		found = &window{}
-		w.kept[at] = found
-	}
-	found.used = w.clock
-	return found
-}
-
-func (w *windows) dropOldest() {
-	var oldest windowAt
-	least := w.clock
-	for at, one := range w.kept {
-		if one.used < least {
-			oldest, least = at, one.used
-		}
-	}
-	delete(w.kept, oldest)
-}
-
-func (w *windows) drop(at windowAt) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	delete(w.kept, at)
 }
 
 // Get reads a chunk. It was checked: ErrDamaged reports that it is not what was written, and ErrMissing that it is
@@ -136,10 +93,10 @@ func (r *Repo) sealed(ctx context.Context, p place) ([]byte, error) {
 
 // window reads a window once for all who want it.
 func (r *Repo) window(ctx context.Context, at windowAt) ([]byte, error) {
-	w := r.windows.get(at)
+	w := r.windows.GetOrCreate(at, func() *window { return new(window) })
 	w.once.Do(func() {
 		if w.data, w.err = r.target.Get(ctx, at.pack.file(), int64(at.at)*windowSize, windowSize); w.err != nil {
-			r.windows.drop(at) // the next one tries again
+			r.windows.Delete(at) // the next one tries again
 		}
 	})
 	return w.data, w.err

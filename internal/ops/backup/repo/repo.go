@@ -17,6 +17,7 @@ import (
 
 	"grange/internal/lib/id"
 	"grange/internal/lib/kv"
+	"grange/internal/lib/lru"
 	"grange/internal/lib/seal"
 	"grange/internal/ops/backup/target"
 )
@@ -114,7 +115,7 @@ type Repo struct {
 	target  target.Target
 	secret  seal.Key
 	cache   cache
-	windows windows
+	windows lru.Cache[windowAt, *window]
 	zip     *zstd.Encoder
 	unzip   *zstd.Decoder
 }
@@ -174,6 +175,7 @@ func unlock(ctx context.Context, t target.Target, passphrase string) (*Repo, err
 		return nil, fmt.Errorf("%w: the backup at %s has format %d, this program knows %d", ErrNewer, t, k.Format, format)
 	}
 	r := &Repo{ID: k.ID, target: t}
+	r.windows.MaxCost = maxWindows
 	secret, err := base64.StdEncoding.DecodeString(k.Secret)
 	if raw, idErr := hex.DecodeString(k.ID); err != nil || len(secret) != seal.KeySize || idErr != nil || len(raw) != 16 {
 		return nil, fmt.Errorf("%w: file %q at %s", ErrDamaged, keyFile, t)
