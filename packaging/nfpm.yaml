@@ -32,8 +32,8 @@ contents:
   - src: CHANGELOG.md
     dst: /usr/share/doc/grange/CHANGELOG.md
     file_info: { mode: 0644 }
-  - src: docs/operate/operate.md
-    dst: /usr/share/doc/grange/operate.md
+  - src: docs/
+    dst: /usr/share/doc/grange/docs
     file_info: { mode: 0644 }
 scripts:
   postinstall: packaging/postinst

@@ -92,7 +92,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Somebody opens many connections to {{ $labels.instance }} and asks for nothing.'
-          description: 'See "Strangers" in docs/operate/operate.md.'
+          description: 'See "Denial of service" in docs/operate/security-model.md.'
       - alert: GrangeEventsDropped
         expr: >-
           sum by (job) (grange_events_lost_total)

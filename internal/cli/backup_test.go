@@ -92,19 +92,14 @@ func (m *machine) object(method, path string, body []byte) string {
 // chapter is a section of the manual with what it tells to type.
 type chapter struct{ title, commands string }
 
-// chapters reads the sections below a heading of the manual.
-func chapters(t *testing.T, heading string) (all []chapter) {
+// chapters reads the sections of a page in docs/operate.
+func chapters(t *testing.T, name string) (all []chapter) {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/operate/operate.md")
+	page, err := os.ReadFile("../../docs/operate/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, text, found := strings.Cut(string(page), "\n## "+heading+"\n")
-	if !found {
-		t.Fatalf("the manual has no chapter %q", heading)
-	}
-	text, _, _ = strings.Cut(text, "\n## ")
-	for _, section := range strings.Split(text, "\n### ")[1:] {
+	for _, section := range strings.Split(string(page), "\n## ")[1:] {
 		title, body, _ := strings.Cut(section, "\n")
 		c := chapter{title: title}
 		for line := range strings.Lines(body) {
@@ -139,34 +134,34 @@ func TestTheChapterAboutBackupsDoesWhatItSays(t *testing.T) {
 	want := ours.object(http.MethodGet, "/photos/cat.jpg", nil)
 
 	typed := 0
-	for _, c := range chapters(t, "Backup and restore") {
+	for _, c := range append(chapters(t, "backup.md"), chapters(t, "restore.md")...) {
 		if c.commands == "" {
 			continue
 		}
 		typed++
 		at := ours
-		if strings.Contains(c.title, "new machines") {
+		if c.title == "Full restore" {
 			at = newMachine(t, shared, "GRANGE_ACCESS_KEY=", "GRANGE_SECRET_KEY=", "GRANGE_BUCKET=")
 		}
 		out := at.types(here.Replace(c.commands))
 		t.Logf("%s:\n%s", c.title, out)
 		switch c.title {
-		case "To a disk":
+		case "Back up to a disk":
 			ours.object(http.MethodPut, "/photos/cat.jpg", []byte("overwritten"))
-		case "To another store, each night":
+		case "Scheduled off-site backup to S3":
 			eventually(t, "the first scheduled backup is complete", func() bool {
 				status := ours.types("grange status")
 				return strings.Contains(status, "s3://your-backups") && strings.Contains(status, "last drill")
 			})
-		case "A restore drill":
+		case "Restore drill":
 			if !strings.Contains(out, "can be restored") {
 				t.Errorf("the drill: %s", out)
 			}
-		case "One bucket as it was":
+		case "Restore a bucket":
 			if got := ours.object(http.MethodGet, "/photos-before/cat.jpg", nil); got != want {
 				t.Errorf("the restored object differs: got %.100s, want %.100s", got, want)
 			}
-		case "Everything, on new machines":
+		case "Full restore":
 			if got := at.object(http.MethodGet, "/photos/cat.jpg", nil); got != want {
 				t.Errorf("on the new machine: got %.100s, want %.100s", got, want)
 			}

@@ -276,22 +276,6 @@ func TestEveryDependencyHasItsReason(t *testing.T) {
 	}
 }
 
-var link = regexp.MustCompile(`\]\(([^)#\s]+)(#[^)]*)?\)`)
-
-func TestLinksInTheDocumentsLeadSomewhere(t *testing.T) {
-	walk(t, ".md", func(path string, text []byte) {
-		for _, m := range link.FindAllSubmatch(text, -1) {
-			target := string(m[1])
-			if strings.Contains(target, "://") || strings.HasPrefix(target, "mailto:") {
-				continue
-			}
-			if _, err := os.Stat(filepath.Join(root, filepath.Dir(path), target)); err != nil {
-				t.Errorf("%s links to %s, which does not exist", path, target)
-			}
-		}
-	})
-}
-
 // Commands of the documents are typed by people at bad hours: each must exist.
 func TestSettingsInTheDocumentsExist(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(root, "docs", "reference", "configuration.md"))

@@ -14,8 +14,8 @@ import (
 	"grange/internal/lib/id"
 )
 
-// deciders are the calls that only nodes may make which store blocks or vote; see cluster.State.Decides and "Who can
-// see and do what" in docs/operate/operate.md. A gateway needs none of them to serve its clients.
+// deciders are the calls that only nodes may make which store blocks or vote; see cluster.State.Decides and
+// docs/operate/security-model.md. A gateway needs none of them to serve its clients.
 var deciders = map[string]bool{
 	remote.MethodDelete:      true, // its group's leader decides that
 	recovery.MethodSurvey:    true,

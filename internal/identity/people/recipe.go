@@ -118,7 +118,7 @@ OIDC_DISCOVERY=true
 OIDC_ISSUER={issuer}
 OIDC_SCOPE=openid,profile,email
 # Mastodon keys accounts on this claim and also makes the public handle from it: with sub, 26 random characters.
-# For readable handles, see "Mastodon handles" in docs/operate/login.md, and decide before the first login.
+# For readable handles, see "Mastodon handles" in docs/operate/oidc.md, and decide before the first login.
 OIDC_UID_FIELD=sub
 ALLOW_UNSAFE_AUTH_PROVIDER_REATTACH=false
 OIDC_CLIENT_ID={client}

@@ -87,7 +87,7 @@ A node works without any of these. A setting is given in the TOML file (` + "`--
 the earlier. ` + "`grange config check`" + ` says whether a configuration can be used, ` + "`grange config show`" + ` what it comes to.
 
 A setting that is marked as cluster-wide can also be stored once for all nodes, with ` + "`grange config set`" + `. A node's own
-value goes before the cluster's: see [cluster-wide settings](../operate/operate.md#cluster-wide-settings).
+value goes before the cluster's: see [cluster-wide settings](../operate/configuration.md#cluster-wide-settings).
 
 In the file a setting stands under the name of its section: ` + "`s3.listen`" + ` is ` + "`listen`" + ` under ` + "`[s3]`" + `. Those without a section
 come first. Files without sections, from before there were any, go on working, and ` + "`grange config check`" + ` tells what is called
