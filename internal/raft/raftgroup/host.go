@@ -36,6 +36,9 @@ type Host struct {
 	appendSince atomic.Int64
 	made        time.Time
 
+	reads           ReadStatus                 // as chosen at the start
+	leasesSuspended atomic.Pointer[ReadStatus] // set for a while after a jump of the clock
+
 	remotes  *remotes
 	incoming incoming
 	stopped  chan struct{} // closed when the loop has ended
@@ -104,6 +107,7 @@ func NewHost(o Options) *Host {
 		opt: o.withDefaults(), boot: binary.BigEndian.Uint64(boot[:]),
 		frames: make(chan frame, framesMax), stopped: make(chan struct{}), made: time.Now(),
 	}
+	h.reads = h.opt.chooseReads()
 	h.inbox.init()
 	h.appends.init()
 	for i := range h.applies {
@@ -149,7 +153,7 @@ func (h *Host) AddGroup(c GroupConfig) error {
 func (h *Host) load(g id.Group, machine StateMachine) (*replica, error) {
 	cfg := h.opt.Core
 	cfg.Group, cfg.Node, cfg.Boot, cfg.Reader = g, h.opt.Node, h.boot, h.opt.Store
-	cfg.Leases, cfg.Now = h.opt.leases(), readClock()
+	cfg.Leases, cfg.Now = h.leases(), core.Instant(h.opt.ReadClocks().Boot)
 	cfg.Logger = raftLogger{h.opt.Logger.With(slog.Any("group", g))}
 	if h.opt.Router != nil {
 		cfg.Listed = func() []id.Node { return h.opt.Router.Replicas(g) }

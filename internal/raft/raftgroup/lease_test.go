@@ -2,13 +2,16 @@ package raftgroup_test
 
 import (
 	"fmt"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"grange/internal/lib/id"
 	"grange/internal/raft/raftgroup"
 	"grange/internal/raft/raftgroup/core"
+	"grange/internal/raft/raftgroup/leaseclock"
 )
 
 // leaseCluster has three voters and a learner that hold leases of 0.6 s.
@@ -158,4 +161,46 @@ func TestNodesMayReadInDifferentWays(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestAutoUsesLeasesOnlyWhereAndWhileTheClockIsTrusted(t *testing.T) {
+	t.Parallel()
+	var wallStep, skipped atomic.Int64 // of node 2's clocks
+	c := prepareCluster(t, 3)
+	c.tune = core.Config{}
+	c.options = func(n int, o *raftgroup.Options) {
+		o.Tick, o.Reads = 50*time.Millisecond, raftgroup.ReadAuto
+		o.PauseRisk = func() string { return map[int]string{3: "a virtual machine"}[n] }
+		if n == 2 {
+			o.ReadClocks = func() leaseclock.Reading {
+				now := leaseclock.Read().Monotonic + time.Duration(skipped.Load())
+				return leaseclock.Reading{Boot: now, Monotonic: now, Wall: now + time.Duration(wallStep.Load())}
+			}
+		}
+	}
+	for n := 1; n <= 3; n++ {
+		c.start(n)
+	}
+	c.lead(1, group)
+	c.eventually("the physical machines hold leases", func() bool { return c.status(1).Leased && c.status(2).Leased })
+	if got := c.nodes[3].host.ReadStatus(); got.Leases || got.Reason != "a virtual machine" || c.status(3).Leased {
+		t.Errorf("the virtual machine: got %+v, want barriers", got)
+	}
+
+	wallStep.Store(int64(time.Minute))
+	for i := range 20 {
+		if c.status(2).Leased {
+			t.Fatal("a lease is held after the clock jumped")
+		}
+		c.nodes[1].put("k", fmt.Sprint(i))
+		if got := c.nodes[2].get("k"); got != fmt.Sprint(i) {
+			t.Fatalf("got %q, want %d", got, i)
+		}
+	}
+	if got := c.nodes[2].host.ReadStatus(); got.Leases || !strings.Contains(got.Reason, "jumped by 1m0s") {
+		t.Errorf("after the jump: got %+v, want barriers", got)
+	}
+
+	skipped.Store(int64(11 * time.Minute))
+	c.eventually("leases resume", func() bool { return c.status(2).Leased && c.nodes[2].host.ReadStatus().Leases })
 }

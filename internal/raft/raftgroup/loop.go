@@ -11,6 +11,7 @@ import (
 
 	"grange/internal/lib/id"
 	"grange/internal/raft/raftgroup/core"
+	"grange/internal/raft/raftgroup/leaseclock"
 	"grange/internal/raft/transport"
 )
 
@@ -87,11 +88,10 @@ type loop struct {
 
 	clock  core.Clock    // read at each tick
 	now    core.Instant  // read after the inputs that are being handled were there
-	ticked *clockReading // at the last tick
-}
 
-// clockReading is what the machine's two clocks show at one time.
-type clockReading struct{ now, wall core.Instant }
+	lastReading    leaseclock.Reading
+	resumeLeasesAt core.Instant // while Host.leasesSuspended is set
+}
 
 // transfers are the snapshots that are being sent: one at a time.
 type transfers struct {
@@ -156,6 +156,7 @@ func (l *loop) finish() {
 
 func (l *loop) run(ctx context.Context) {
 	l.clock = l.h.opt.Clock()
+	l.lastReading = l.h.opt.ReadClocks()
 	ticker := time.NewTicker(l.h.opt.Tick)
 	defer ticker.Stop()
 	var events []event
@@ -175,7 +176,7 @@ func (l *loop) run(ctx context.Context) {
 		}
 		l.receiveWaiting()
 		events, _ = l.h.inbox.take(events)
-		l.now = readClock()
+		l.readClock()
 		for i := range events {
 			l.handle(&events[i])
 		}
@@ -201,7 +202,7 @@ func (l *loop) receiveWaiting() {
 // tick moves the time of all groups. After a stall the ticker has dropped ticks: they are not made up for.
 func (l *loop) tick() {
 	l.clock = l.h.opt.Clock()
-	doubtful := l.clocksDisagree()
+	l.readClock()
 	stalled := false
 	if since := l.h.appendSince.Load(); since != 0 {
 		pending := time.Since(l.h.made) - time.Duration(since)
@@ -213,24 +214,9 @@ func (l *loop) tick() {
 		l.guard(r, func() error {
 			r.core.AppliedDurable(r.durable.Load())
 			r.core.DiskStalled(stalled)
-			if doubtful {
-				r.core.DropLeases()
-			}
 			return r.core.Tick()
 		})
 	}
-}
-
-// clocksDisagree tells whether the machine's two clocks went on by different times since the last tick: one was set, or
-// one stood still. Leases are not worth the doubt.
-func (l *loop) clocksDisagree() bool {
-	before, at := l.ticked, clockReading{readClock(), readWallClock()}
-	l.now, l.ticked = at.now, &at
-	if before == nil {
-		return false
-	}
-	gap := time.Duration((at.now - before.now) - (at.wall - before.wall))
-	return gap.Abs() > clockTrustedFor
 }
 
 // guard runs one call of a group's core. A failure or a panic sets the group aside. The core of a replica that was
@@ -246,6 +232,7 @@ func (l *loop) guard(r *replica, call func() error) {
 	}()
 	r.dirty = true
 	r.core.Clock(l.now)
+	r.core.SuspendLeases(l.h.leasesSuspended.Load() != nil)
 	r.core.SetClock(l.clock)
 	if err := call(); err != nil {
 		l.quarantine(r, err)
@@ -411,7 +398,7 @@ func (l *loop) unreachable(n id.Node) {
 
 // receive feeds what another node sent.
 func (l *loop) receive(f frame) {
-	l.now = readClock()
+	l.readClock()
 	for _, p := range f.parcels {
 		r := l.groups[p.Group]
 		if r == nil || p.Message.To != 0 && p.Message.To != r.core.Replica() {

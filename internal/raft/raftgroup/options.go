@@ -9,6 +9,7 @@ import (
 	"grange/internal/lib/id"
 	"grange/internal/lib/kv"
 	"grange/internal/raft/raftgroup/core"
+	"grange/internal/raft/raftgroup/leaseclock"
 	"grange/internal/raft/transport"
 )
 
@@ -53,43 +54,11 @@ type Options struct {
 	Tick time.Duration
 	// Reads says how this node makes reads linearizable. Nodes of one cluster may differ.
 	Reads ReadMode
+	// PauseRisk and ReadClocks describe the machine; nil means the functions of package leaseclock.
+	PauseRisk  func() string
+	ReadClocks func() leaseclock.Reading
 	// Core tunes each group. Its Group, Node, Boot, Reader, Logger, Leases and Now are set by the host.
 	Core core.Config
-}
-
-// ReadMode is a way to make reads linearizable.
-type ReadMode int
-
-// The ways to read.
-const (
-	// ReadDefault is ReadIndex.
-	ReadDefault ReadMode = iota
-	// ReadIndex asks the leader, and the leader asks a majority, for each read or batch of reads. It trusts no clock.
-	ReadIndex
-	// ReadLease reads without asking anybody, under leases that the leader grants to all replicas: see package core. It
-	// trusts that the rates of the nodes' clocks differ by less than 17 %, and that no machine is paused from outside
-	// without its clock going on: do not pause virtual machines or restore them from snapshots, or use ReadIndex. A
-	// write is acknowledged when every replica that may hold a lease has it; one that has failed delays writes once,
-	// by at most 17 ticks.
-	ReadLease
-)
-
-// Leases last so many hundredths of the shortest election timeout, which may count as 20 ticks at most.
-const (
-	promisePercent  = 85
-	holdPercent     = 60
-	leaseTicksMax   = 20
-	clockTrustedFor = 200 * time.Millisecond // how far the two clocks of a machine may differ over a tick
-)
-
-// leases are the times of leases, alike in both modes: everybody must keep the promises on which others rely.
-func (o Options) leases() core.Leases {
-	ticks := o.Core.ElectionTicks
-	if ticks == 0 || ticks > leaseTicksMax {
-		ticks = leaseTicksMax
-	}
-	unit := int64(o.Tick) * int64(ticks) / 100
-	return core.Leases{Promise: promisePercent * unit, Hold: holdPercent * unit, Serve: o.Reads == ReadLease}
 }
 
 // Events are the host's reports. Each may be nil. They are called from the host's goroutines, must return soon and
@@ -133,6 +102,12 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Clock == nil {
 		o.Clock = func() core.Clock { return 0 }
+	}
+	if o.PauseRisk == nil {
+		o.PauseRisk = leaseclock.PauseRisk
+	}
+	if o.ReadClocks == nil {
+		o.ReadClocks = leaseclock.Read
 	}
 	if o.HasRoom == nil {
 		o.HasRoom = func(int64) bool { return true }

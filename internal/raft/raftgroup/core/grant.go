@@ -11,7 +11,7 @@ import (
 // askLease asks the leader for a lease.
 func (g *Group) askLease() {
 	l := &g.lease
-	if !g.cfg.Leases.Serve || g.lead == localReplica || g.place.index == 0 || g.leaving.left {
+	if !g.usesLeases() || g.lead == localReplica || g.place.index == 0 || g.leaving.left {
 		return
 	}
 	l.asks++

@@ -60,6 +60,7 @@ const (
 type lease struct {
 	now      Instant
 	promised Instant // until when nobody else may be elected, as far as this replica is concerned
+	suspended bool // see SuspendLeases
 
 	// Of the leader.
 	expiry   Instant // of its own lease in the term in which it leads
@@ -139,7 +140,7 @@ func (g *Group) leads() bool {
 func (g *Group) renewLease() {
 	l := &g.lease
 	l.lately = [2]uint64{g.commit, l.lately[0]}
-	if !g.cfg.Leases.Serve || !g.isLeader || l.without == g.term || !g.ownTermApplied() {
+	if !g.usesLeases() || !g.isLeader || l.without == g.term || !g.ownTermApplied() {
 		return
 	}
 	context := g.readContext()
@@ -197,8 +198,34 @@ func (g *Group) leasesEnd() {
 	g.gate.told = 0
 }
 
-// DropLeases gives up the leases that this replica holds, because its clock is in doubt. They are soon renewed.
-func (g *Group) DropLeases() {
+// ClockJumped is Clock for a reading that is in doubt: nobody knows how much time has passed since the last one. So the
+// leases that this replica holds end now, and what it has promised and granted lasts as if no time had passed.
+func (g *Group) ClockJumped(now Instant) {
+	l := &g.lease
+	skipped := now - l.now
+	l.now = now
+	l.promised += skipped
+	l.changeComing += skipped
+	for r := range l.granted {
+		l.granted[r] += skipped
+	}
+	g.dropLeases()
+}
+
+// SuspendLeases says whether this replica must do without leases for now. It then neither holds nor grants any, but as
+// a leader still waits for the holders of those that it has granted.
+func (g *Group) SuspendLeases(suspended bool) {
+	if suspended {
+		g.dropLeases()
+	}
+	g.lease.suspended = suspended
+}
+
+// usesLeases tells whether this replica may take up a lease now.
+func (g *Group) usesLeases() bool { return g.cfg.Leases.Serve && !g.lease.suspended }
+
+// dropLeases gives up the leases that this replica holds or has asked for.
+func (g *Group) dropLeases() {
 	l := &g.lease
 	l.expiry, l.rounds, l.asked, l.held = 0, nil, nil, heldLease{}
 }

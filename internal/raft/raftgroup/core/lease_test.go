@@ -174,7 +174,7 @@ func TestGrantsThatNoLeaderSendsAreNotTaken(t *testing.T) {
 func TestDoubtfulClockEndsLeases(t *testing.T) {
 	s := grantedToTwo(t)
 	for _, n := range s.nodes[:2] {
-		n.core.DropLeases()
+		n.core.ClockJumped(n.core.lease.now)
 		if n.core.Status().Leased {
 			t.Errorf("replica %d still has a lease", n.n+1)
 		}
@@ -184,5 +184,23 @@ func TestDoubtfulClockEndsLeases(t *testing.T) {
 	}
 	if !s.nodes[1].core.Status().Leased {
 		t.Error("leases do not come back")
+	}
+}
+
+// The clock may have jumped while no time passed: leases that rely on this replica still run elsewhere.
+func TestClockJumpEndsNoPromiseAndNoGrant(t *testing.T) {
+	s := grantedToTwo(t)
+	leader, follower := s.nodes[0].core, s.nodes[1].core
+	for _, g := range []*Group{leader, follower} {
+		g.ClockJumped(g.lease.now + 1e12)
+	}
+	if leader.noneGranted() || !follower.promised() {
+		t.Errorf("granted: %v, promised: %v; want both", !leader.noneGranted(), follower.promised())
+	}
+	for _, g := range []*Group{leader, follower} {
+		g.Clock(g.lease.now + Instant(g.cfg.Leases.Promise) + 10_000)
+	}
+	if !leader.noneGranted() || follower.promised() {
+		t.Error("a grant or a promise outlasts its time")
 	}
 }
