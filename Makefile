@@ -76,7 +76,7 @@ soak: ## Break a cluster in three towns for SOAK, and check that it stays linear
 
 geo: ## Measure the latency of each operation between five towns (needs root)
 	scripts/cluster-test.sh --geo
-	scripts/cluster-test.sh --geo -run Latency -cluster.reads lease
+	scripts/cluster-test.sh --geo -run Latency -cluster.reads index
 
 internet: ## Cut sites off in a small internet, and measure what visitors see (needs root)
 	scripts/cluster-test.sh --internet

@@ -42,6 +42,7 @@ var varying = []struct {
 	{regexp.MustCompile(`\b(\w*_ms|time):\d+`), "$1:<time>"},
 	{regexp.MustCompile(`\b(id|cluster_id|account|node):"([^"\\]|\\.)*\\x([^"\\]|\\.)*"`), "$1:<id>"},
 	{regexp.MustCompile(`"proven": (true|false)`), `"proven": <told>`},
+	{regexp.MustCompile(`(?m)^(reads +)\w+ (\(.*\)): .*; \d+ of`), "$1<mode> $2: <why>; <n> of"},
 	{regexp.MustCompile(`workers +\d+, busy \d+`), "workers  <n>, busy <n>"},
 	{regexp.MustCompile(`(?m)^scrub +(idle|busy|throttled) .*$`), "scrub  <at work or waiting>"},
 	{regexp.MustCompile(`(?m)^(memory +)\S+ \S+ of .*$`), "$1<…>"},

@@ -99,6 +99,10 @@ func writeStatus(w io.Writer, s admin.Status) {
 		}
 	}
 	fmt.Fprintf(w, "groups\t%d, leading %d\n", len(s.Groups), leading)
+	if r := s.Reads; r != nil {
+		fmt.Fprintf(w, "reads\t%s (cluster.reads = %s): %s; %d of %d groups need no round trip\n",
+			r.Mode, r.Setting, r.Reason, r.LocalGroups, len(s.Groups))
+	}
 	fmt.Fprintf(w, "workers\t%d, busy %d, paused %d, failed %d\n", s.Workers.Total, s.Workers.Busy, s.Workers.Paused,
 		s.Workers.Failed)
 	if s.Events.Waiting+s.Events.Lost > 0 {

@@ -138,7 +138,7 @@ func (n *node) startGroups(ctx context.Context) error {
 		Clock: n.clocks.CommandTime, Admits: n.admits,
 		Store: n.meta, Node: n.dir.node, Transport: n.rpc, Router: n.members, Caller: n.rpc, StreamCaller: n.rpc,
 		HasRoom: n.room.HasSpace, Shortage: n.shortages,
-		Reads:  map[string]raftgroup.ReadMode{"index": raftgroup.ReadIndex, "lease": raftgroup.ReadLease}[n.c.Reads],
+		Reads:  readModes[n.c.Reads],
 		Logger: n.log, Events: n.groupEvents(), Core: core.Config{Copied: n.dir.copied},
 	})
 	n.catalog = catalog.NewClient(replica.Guard(n.groups, n.quorum), n.meta, replica.Fence)

@@ -20,6 +20,7 @@ func (n *node) status(ctx context.Context) admin.Status {
 		Listeners: admin.Listeners{"rpc": n.endpoint.Address()},
 		Memory:    admin.Memory{Limit: n.limit, Used: memoryUsed()},
 		Groups:    n.groupStatus(), Disks: n.diskStatus(), Public: new(n.reach.describe(ctx, false)),
+		Reads: n.readStatus(),
 	}
 	for _, service := range n.services() {
 		s.Listeners[service.name] = service.address // "off", unless it has a frontend

@@ -91,7 +91,7 @@ func killer(ctx context.Context, t *testing.T, f *fleet.Fleet, every, down time.
 // connections. Every byte is compared.
 func TestRealClientsWhileNodesAreKilled(t *testing.T) {
 	sideBySide(t, normalLoad)
-	f := start(t, fleet.Config{Network: three()})
+	f := start(t, fleet.Config{Network: three(), Reads: []string{"index"}})
 	makeBucket(t, f, "accept")
 	random := rand.New(rand.NewPCG(*seedFlag, 5))
 	tree, papers := filepath.Join(t.TempDir(), "tree"), filepath.Join(t.TempDir(), "papers")

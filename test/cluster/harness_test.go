@@ -29,7 +29,7 @@ var (
 	full       = flag.Bool("cluster.full", false, "every number as large as promised: takes long")
 	soak       = flag.Duration("cluster.soak", 0, "how long the linearizability is tried, instead of the short form")
 	geo        = flag.Bool("cluster.geo", false, "measure latency and throughput between towns")
-	reads      = flag.String("cluster.reads", "index", "how the nodes read: index or lease")
+	reads      = flag.String("cluster.reads", "lease", "how the nodes read unless a test says: lease, index or auto")
 	keep       = flag.String("cluster.keep", "", "a directory for logs and data, which stay there")
 )
 
@@ -91,7 +91,6 @@ func pick[T any](short, long T) T {
 // start forms a cluster for a test, and waits until nothing is wrong with it. In the end its logs are looked at.
 func start(t *testing.T, c fleet.Config) *fleet.Fleet {
 	t.Helper()
-	c.Args = append([]string{"--reads", *reads}, c.Args...)
 	f := prepare(t, c)
 	must(t, f.Form(t.Context()))
 	must(t, f.Settled(t.Context()))
@@ -106,6 +105,9 @@ func prepare(t *testing.T, c fleet.Config) *fleet.Fleet {
 	}
 	t.Logf("run this again with: scripts/cluster-test.sh -run '^%s$' -cluster.seed %d", t.Name(), *seedFlag)
 	c.Binary, c.Log = binary, t.Logf
+	if len(c.Reads) == 0 {
+		c.Reads = []string{*reads} // said outright: "auto" would never try leases on a virtual test machine
+	}
 	c.Network.Name = networkName()
 	if c.Dir = t.TempDir(); *keep != "" {
 		c.Dir = filepath.Join(*keep, t.Name())
@@ -130,6 +132,9 @@ func prepare(t *testing.T, c fleet.Config) *fleet.Fleet {
 	})
 	return f
 }
+
+// mixedReads is a cluster with one node on barriers, as "auto" has it for a virtual machine, beside two with leases.
+var mixedReads = []string{"lease", "index", "lease"}
 
 // three are the hosts of most tests: three towns, 20 ms apart.
 func three() wan.Config {

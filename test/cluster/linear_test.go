@@ -29,6 +29,9 @@ func broken(t *testing.T, length time.Duration, o chaos.Options) (traffic.Result
 		Network: three(), SmallDisks: map[int]int64{3: smallDisk}, Capacity: smallCapacity,
 		Args: []string{"--gc-grace", "5s"},
 	}
+	if o.Overlap {
+		c.Reads = mixedReads
+	}
 	f := prepare(t, c)
 	for i, n := range f.Nodes {
 		if err := n.SetClock(clocks[i]); err != nil {

@@ -46,7 +46,6 @@ func disks(nodes int, size int64) map[int]int64 {
 }
 
 func begin(t *testing.T, c fleet.Config) *story {
-	c.Args = append([]string{"--reads", *reads}, c.Args...)
 	s := &story{t: t, f: prepare(t, c), members: []int{1}, clients: map[int]func(){}, mended: func() {}}
 	s.load = traffic.New(traffic.Options{
 		AccessKey: fleet.AccessKey, SecretKey: fleet.SecretKey, Region: fleet.Region, Seed: *seedFlag,

@@ -19,7 +19,7 @@ func TestLeadershipFollowsTheTraffic(t *testing.T) {
 		t.Skip("a leadership moves after a minute at the earliest: run scripts/cluster-test.sh --full")
 	}
 	const trip = 60 * time.Millisecond
-	f := start(t, fleet.Config{Network: wan.Config{Hosts: 3, RTT: trip}, Args: []string{"--reads", "lease"}})
+	f := start(t, fleet.Config{Network: wan.Config{Hosts: 3, RTT: trip}, Reads: []string{"lease"}})
 	time.Sleep(settling)
 	busy := f.Node(3)
 	put := func(bucket string, rounds int) time.Duration {

@@ -259,7 +259,7 @@ func TestEveryServiceKeepsItsDataThroughUpgradeRollbackAndKeyRotation(t *testing
 	u := &serviceUser{t: t}
 	firstKey, secondKey := newEncryptionKey(), newEncryptionKey()
 	keyFile := u.file("keys", firstKey+secondKey)
-	u.f = prepare(t, fleet.Config{Network: three(), Args: append([]string{
+	u.f = prepare(t, fleet.Config{Network: three(), Reads: mixedReads, Args: append([]string{
 		"--encryption-key-file", keyFile, "--k2v-listen", upgradeK2VAddress, "--web-listen", webAddress,
 		"--dav-listen", davAddress, "--smtp-listen", mailIn, "--imap-listen", mailRead, "--mail-resolver", mailResolver,
 		"--mail-trusted-clients", "127.0.0.1", "--sftp-listen", upgradeSFTPAddress,

@@ -40,7 +40,7 @@ func TestUpgradeNodeByNodeUnderLoad(t *testing.T) {
 	old := release(t, firstRelease)
 	keyFile := filepath.Join(t.TempDir(), "keys")
 	must(t, os.WriteFile(keyFile, []byte(newEncryptionKey()), 0o600))
-	f := prepare(t, fleet.Config{Network: three(), Args: []string{"--reads", *reads, "--encryption-key-file", keyFile}})
+	f := prepare(t, fleet.Config{Network: three(), Args: []string{"--encryption-key-file", keyFile}})
 	for _, n := range f.Nodes {
 		n.Program = old
 	}

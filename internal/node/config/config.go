@@ -213,10 +213,10 @@ type Config struct {
 	// missing it calls there, at UDP port 3901. What it says is its key and its addresses. A node that listens on one
 	// address only calls on the network of that one.
 	LANDiscovery bool `koanf:"cluster.lan_discovery" name:"lan_discovery"`
-	// Reads says how reads see every acknowledged write: "index" asks a majority of the voters for each, which takes one
-	// or two round trips between the sites and trusts no clock; "lease" answers at once from this node's replicas, under
-	// leases, and trusts that no machine is paused from outside together with its clock. Do not use it where virtual
-	// machines are paused or restored from snapshots. The nodes of a cluster may differ.
+	// Reads is the read consistency mode; reads are linearizable in each. "lease" reads from the local replicas under
+	// leases, and vouches that this machine is never paused together with its clock. "index" asks a majority for each
+	// read, in one or two round trips, and trusts no clock. "auto" uses leases on physical machines, and "index" on
+	// virtual machines and after a clock jump. Nodes may differ; "grange status" shows the mode in effect.
 	Reads string `koanf:"cluster.reads" name:"reads"`
 	// ShareKey sends the keys of EncryptionKeyFile to a node that joins without any, once it has been accepted. The node
 	// stores them in the directory "keys" beside its settings file. Without it such a node is refused.
@@ -320,7 +320,7 @@ func Default(getenv func(string) string, uid int) Config {
 		LDAPBase:      "dc=grange",
 		Region:        "grange",
 		SignatureV2:   true,
-		Reads:         "index",
+		Reads:         "auto",
 		Compression:   "auto",
 		Memory:        384 << 20,
 		AlertDelay:    5 * time.Minute,

@@ -37,7 +37,7 @@ func (c *Config) validate() error {
 		c.validatePublic(),
 		c.validateSizes(),
 		c.validateTraces(),
-		oneOf("cluster.reads", c.Reads, "index", "lease"),
+		oneOf("cluster.reads", c.Reads, "auto", "index", "lease"),
 		oneOf("s3.new_buckets", cmp.Or(c.NewBuckets, "closed"), "closed", "open"),
 		oneOf("storage.compression", c.Compression, "auto", "none"),
 		oneOf("log.level", c.LogLevel, "debug", "info", "warn", "error"),

@@ -48,8 +48,19 @@ type Status struct {
 	// Warnings are about how the cluster is set up, such as that it has no backup. They count neither for State nor as
 	// Problems. With one whose own state is not healthy, the console and the weekly report do not say "all is well".
 	Warnings []Finding `json:"warnings,omitempty"`
+	// Reads is how the node that was asked makes reads linearizable.
+	Reads *ReadStatus `json:"reads,omitempty"`
 	// Encryption is absent on a node without encryption_key_file.
 	Encryption *Encryption `json:"encryption,omitempty"`
+}
+
+// ReadStatus says which read mode holds on a node, and why.
+type ReadStatus struct {
+	Setting string `json:"setting"` // cluster.reads: "auto", "lease" or "index"
+	Mode    string `json:"mode"`    // in effect now: "lease" or "index"
+	Reason  string `json:"reason"`
+	// LocalGroups counts the groups that this node can read now without a round trip.
+	LocalGroups int `json:"local_groups"`
 }
 
 // Encryption describes the keys that a node has loaded from encryption_key_file.

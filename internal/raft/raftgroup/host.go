@@ -66,6 +66,7 @@ type replica struct {
 	slots   chan struct{} // one for each proposal under way
 
 	soleReader atomic.Bool
+	leased     atomic.Bool   // as the loop saw it last; only for reports
 	leads      atomic.Bool   // as the loop saw it last
 	silence    atomic.Uint64 // ticks since a leader was heard
 	filled     atomic.Bool   // has a state; a replica that joined has none before its first snapshot

@@ -86,8 +86,8 @@ type loop struct {
 	failure  error
 	transfers
 
-	clock  core.Clock    // read at each tick
-	now    core.Instant  // read after the inputs that are being handled were there
+	clock core.Clock   // read at each tick
+	now   core.Instant // read after the inputs that are being handled were there
 
 	lastReading    leaseclock.Reading
 	resumeLeasesAt core.Instant // while Host.leasesSuspended is set
@@ -441,6 +441,7 @@ func (l *loop) carryOut() {
 
 func (l *loop) effects(r *replica, out core.Effects) {
 	r.soleReader.Store(r.core.SoleReader())
+	r.leased.Store(r.core.Leased())
 	r.filled.Store(r.core.Filled())
 	r.left.Store(r.core.Left())
 	r.follows.Store(r.core.Follows())

@@ -40,14 +40,24 @@ const jumpHoldoff = 10 * time.Minute
 type ReadStatus struct {
 	Leases bool   // the node holds and grants leases; otherwise each read crosses a barrier
 	Reason string // for the operator
+	// LocalGroups counts the groups that the node can read without a round trip: by a lease, or as their only member.
+	LocalGroups int
 }
 
 // ReadStatus says how this node reads now, and why.
 func (h *Host) ReadStatus() ReadStatus {
+	s := h.reads
 	if suspended := h.leasesSuspended.Load(); suspended != nil {
-		return *suspended
+		s = *suspended
 	}
-	return h.reads
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	for _, r := range h.mu.groups {
+		if r.err() == nil && (r.leased.Load() || r.soleReader.Load()) {
+			s.LocalGroups++
+		}
+	}
+	return s
 }
 
 // chooseReads decides how the node reads while its clock does not jump.

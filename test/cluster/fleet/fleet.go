@@ -39,6 +39,8 @@ type Config struct {
 	Network wan.Config
 	// Args are added to the command line of every server.
 	Args []string
+	// Reads are the values of cluster.reads, given to the nodes in turn; empty: the default.
+	Reads []string
 	// AsInstalled lets the nodes listen as they do without settings, and see for themselves where they are: for nodes
 	// that move.
 	AsInstalled bool

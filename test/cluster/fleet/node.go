@@ -164,6 +164,9 @@ func (n *Node) Launch(ctx context.Context) error {
 	if len(n.f.c.Names) > 0 {
 		args = append(args, "--name", n.f.c.Names[n.Number-1])
 	}
+	if modes := n.f.c.Reads; len(modes) > 0 {
+		args = append(args, "--reads", modes[(n.Number-1)%len(modes)])
+	}
 	if n.join != "" {
 		args = append(args, "--join", n.join)
 	}

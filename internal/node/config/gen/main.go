@@ -21,7 +21,7 @@ import (
 const (
 	sourceFile = "config.go"
 	docsFile   = "fields_gen.go"
-	pageFile   = "../../docs/reference/configuration.md"
+	pageFile   = "../../../docs/reference/configuration.md"
 )
 
 func main() {

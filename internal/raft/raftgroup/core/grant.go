@@ -108,7 +108,8 @@ func (g *Group) readHere() (index uint64, ok bool) {
 	return g.log.last, true
 }
 
-func (g *Group) leased() bool {
+// Leased tells whether the replica has a lease to answer reads without asking anybody.
+func (g *Group) Leased() bool {
 	_, ok := g.readHere()
 	return ok
 }

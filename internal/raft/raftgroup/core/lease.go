@@ -58,9 +58,9 @@ const (
 
 // lease is what a replica knows of leases.
 type lease struct {
-	now      Instant
-	promised Instant // until when nobody else may be elected, as far as this replica is concerned
-	suspended bool // see SuspendLeases
+	now       Instant
+	promised  Instant // until when nobody else may be elected, as far as this replica is concerned
+	suspended bool    // see SuspendLeases
 
 	// Of the leader.
 	expiry   Instant // of its own lease in the term in which it leads

@@ -70,7 +70,7 @@ func (g *Group) Status() Status {
 		Group: g.cfg.Group, Replica: g.self, Leader: g.lead, Leading: g.isLeader,
 		Term: g.term, Commit: g.commit, Applied: g.place.index,
 		First: g.log.truncated.index + 1, Last: g.log.last, LogBytes: g.log.bytes, Removed: g.leaving.left,
-		Stalled: g.stall.on, RolledBack: g.past.rolledBack(), Leased: g.leased(),
+		Stalled: g.stall.on, RolledBack: g.past.rolledBack(), Leased: g.Leased(),
 	}
 	if !g.mayAct() && !g.past.rolledBack() {
 		for _, r := range g.otherVoters() {

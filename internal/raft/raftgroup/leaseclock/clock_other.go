@@ -8,4 +8,6 @@ import "time"
 func bootTime() time.Duration { return time.Since(processStart) }
 
 // PauseRisk says why this machine might be paused together with its clock.
-func PauseRisk() string { return "this operating system has no clock that is known to count suspension" }
+func PauseRisk() string {
+	return "this operating system has no clock that is known to count suspension"
+}
