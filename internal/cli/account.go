@@ -12,7 +12,7 @@ import (
 )
 
 func (a *app) accountCommand() *cobra.Command {
-	return a.onNode(group("account", "Manage accounts, which own buckets and keys",
+	return a.onNode(group("account", "Manage S3 accounts, which own buckets and access keys",
 		a.accountCreateCommand(), a.accountListCommand(), a.accountShowCommand(), a.accountRenameCommand(),
 		a.accountNewBucketsCommand(), a.accountQuotaCommand(), a.accountDeleteCommand()))
 }
@@ -20,7 +20,7 @@ func (a *app) accountCommand() *cobra.Command {
 func (a *app) accountCreateCommand() *cobra.Command {
 	var n admin.NewAccount
 	c := &cobra.Command{
-		Use: "create NAME", Short: "Make an account", Args: exactly("NAME"),
+		Use: "create NAME", Short: "Create an account", Args: exactly("NAME"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			n.Name = args[0]
 			account, err := c.CreateAccount(ctx, n)
@@ -30,13 +30,13 @@ func (a *app) accountCreateCommand() *cobra.Command {
 			return a.showAccount(account)
 		}),
 	}
-	c.Flags().StringVar(&n.Description, "description", "", "`TEXT` for people")
+	c.Flags().StringVar(&n.Description, "description", "", "free-form `TEXT` that describes the account")
 	return c
 }
 
 func (a *app) accountListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the accounts", Args: exactly(),
+		Use: "list", Short: "List accounts", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			accounts, err := c.Accounts(ctx)
 			if err != nil {
@@ -54,7 +54,7 @@ func (a *app) accountListCommand() *cobra.Command {
 
 func (a *app) accountShowCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "show ACCOUNT", Short: "Show an account, by name or id", Args: exactly("ACCOUNT"),
+		Use: "show ACCOUNT", Short: "Show an account by name or ID", Args: exactly("ACCOUNT"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			account, err := c.Account(ctx, args[0])
 			if err != nil {
@@ -67,7 +67,7 @@ func (a *app) accountShowCommand() *cobra.Command {
 
 func (a *app) accountRenameCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "rename ACCOUNT NAME", Short: "Give an account another name", Args: exactly("ACCOUNT", "NAME"),
+		Use: "rename ACCOUNT NAME", Short: "Rename an account", Args: exactly("ACCOUNT", "NAME"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			account, err := c.ChangeAccount(ctx, args[0], admin.AccountChange{Name: &args[1]})
 			if err != nil {
@@ -80,11 +80,10 @@ func (a *app) accountRenameCommand() *cobra.Command {
 
 func (a *app) accountNewBucketsCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "new-buckets ACCOUNT open|closed|default", Short: "Say how open an account's buckets are when they are made",
-		Long: "new-buckets says for one account what the setting s3.new_buckets says for all: with open, access control " +
-			"lists count in its new buckets\n" +
-			"and public access is not blocked, as on AWS before April 2023. default leaves it to the setting. Buckets that " +
-			"are there stay as\nthey are.",
+		Use: "new-buckets ACCOUNT open|closed|default", Short: "Set the access defaults of an account's new buckets",
+		Long: `Override the s3.new_buckets setting for one account. With "open", new buckets
+have ACLs enabled and public access is not blocked, as on AWS before April 2023.
+"default" removes the override. Existing buckets do not change.`,
 		Args: exactly("ACCOUNT", "open|closed|default"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			said := args[1]
@@ -102,9 +101,11 @@ func (a *app) accountNewBucketsCommand() *cobra.Command {
 
 func (a *app) accountQuotaCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "quota ACCOUNT SIZE", Short: "Limit how much all buckets of an account hold together; 0 is no limit",
-		Long: "quota counts all versions, parts and properties in all buckets, and the account's mail and calendars.\n" +
-			"Writes through several nodes at the same moment can pass it a little: see docs/operate/quotas.md.",
+		Use: "quota ACCOUNT SIZE", Short: "Set an account's storage quota (0 for unlimited)",
+		Long: `Set an account's storage quota. It counts all object versions, multipart uploads
+and WebDAV properties in the account's buckets, and its mail and calendars.
+Concurrent writes through several nodes can exceed it slightly; see
+docs/operate/quotas.md.`,
 		Args: exactly("ACCOUNT", "SIZE"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			n, err := config.ParseSize(args[1])
@@ -122,7 +123,7 @@ func (a *app) accountQuotaCommand() *cobra.Command {
 
 func (a *app) accountDeleteCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "delete ACCOUNT", Short: "Delete an account that has neither buckets, keys nor users", Args: exactly("ACCOUNT"),
+		Use: "delete ACCOUNT", Short: "Delete an account that has no buckets, keys or users", Args: exactly("ACCOUNT"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			if err := c.DeleteAccount(ctx, args[0]); err != nil {
 				return err

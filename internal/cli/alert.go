@@ -13,7 +13,7 @@ import (
 )
 
 func (a *app) alertCommand() *cobra.Command {
-	return a.onNode(group("alert", "Say who is told of trouble, and gets the weekly letter",
+	return a.onNode(group("alert", "Manage alert targets and weekly reports",
 		a.alertAddCommand(), a.alertListCommand(), a.alertTestCommand(), a.alertRemoveCommand()))
 }
 
@@ -21,24 +21,29 @@ func (a *app) alertAddCommand() *cobra.Command {
 	var s alert.TargetSettings
 	var urlFile, secretFile string
 	c := &cobra.Command{
-		Use: "add CHANNEL NAME", Short: "Add a target: webhook, ntfy, matrix or mail", Args: exactly("CHANNEL", "NAME"),
-		Long: "A target gets one message when a trouble begins, one when it is over, and a letter each Monday.\n" +
-			"Secrets are read from files, or from standard input with \"-\". Where the URL itself is the secret, use\n" +
-			"--url-file. Mail without a URL goes through the cluster's own mail server.",
+		Use:   "add CHANNEL NAME",
+		Short: "Add an alert target: webhook, ntfy, matrix or mail", Args: exactly("CHANNEL", "NAME"),
+		Long: `Add an alert target. CHANNEL is webhook, ntfy, matrix or mail. A target gets one
+message when a problem starts, one when it is resolved, and a report every
+Monday.
+
+Secrets are read from files, or from standard input with "-". If the URL itself
+is secret, use --url-file. A mail target without a URL uses the cluster's own
+mail server.`,
 		Example: "  grange alert add ntfy phone --url-file topic.txt --language fr\n" +
 			"  grange alert add matrix room --url https://matrix.example.org --to '#ops:example.org' --secret-file -\n" +
 			"  grange alert add mail board --url smtps://mail.example.org --user cloud --secret-file password.txt \\\n" +
 			"    --from cloud@example.org --to ada@example.org,bob@example.org",
 	}
 	f := c.Flags()
-	f.StringVar(&s.URL, "url", "", "`URL` of the webhook, the topic, the homeserver or the mail relay")
-	f.StringVar(&urlFile, "url-file", "", "`FILE` with the URL, instead of --url")
-	f.StringVar(&secretFile, "secret-file", "", "`FILE` with the token, the password, or the key that signs for a webhook")
-	f.StringVar(&s.User, "user", "", "`NAME` to log in with at the relay or at ntfy")
-	f.StringVar(&s.From, "from", "", "`ADDRESS` that mail comes from")
-	f.StringVar(&s.To, "to", "", "`WHOM` to tell: a room of Matrix, or mail addresses with commas between them")
-	f.StringVar(&s.Language, "language", "en", "`CODE` of the language of the messages, such as fr")
-	f.BoolVar(&s.NoLetter, "no-letter", false, "send no weekly letter")
+	f.StringVar(&s.URL, "url", "", "`URL` of the webhook, ntfy topic, Matrix homeserver or SMTP relay")
+	f.StringVar(&urlFile, "url-file", "", "read the URL from `FILE`")
+	f.StringVar(&secretFile, "secret-file", "", "read the token, password or webhook signing key from `FILE`")
+	f.StringVar(&s.User, "user", "", "user `NAME` for the SMTP relay or ntfy")
+	f.StringVar(&s.From, "from", "", "sender `ADDRESS` of alert mail")
+	f.StringVar(&s.To, "to", "", "Matrix room or comma-separated email addresses of the `RECIPIENTS`")
+	f.StringVar(&s.Language, "language", "en", "`LANGUAGE` of the messages, such as fr")
+	f.BoolVar(&s.NoLetter, "no-letter", false, "do not send the weekly report")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) (err error) {
 		s.Channel, s.Name = alert.Channel(args[0]), args[1]
 		if s.URL != "" && urlFile != "" || s.URL+urlFile == "" && s.Channel != alert.Mail {
@@ -65,7 +70,7 @@ func (a *app) alertAddCommand() *cobra.Command {
 
 func (a *app) alertListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the targets, and the troubles of the last 30 days", Args: exactly(),
+		Use: "list", Short: "List alert targets and the alerts of the last 30 days", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			l, err := c.Alerts(ctx)
 			if err != nil {
@@ -101,7 +106,7 @@ func writeAlerts(w io.Writer, l admin.AlertList) {
 func (a *app) alertTestCommand() *cobra.Command {
 	var test admin.AlertTest
 	c := &cobra.Command{
-		Use: "test NAME", Short: "Send a target a message from this node", Args: exactly("NAME"),
+		Use: "test NAME", Short: "Send a test message to an alert target from this node", Args: exactly("NAME"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			if err := c.TestAlertTarget(ctx, args[0], test); err != nil {
 				return err
@@ -111,13 +116,13 @@ func (a *app) alertTestCommand() *cobra.Command {
 			})
 		}),
 	}
-	c.Flags().BoolVar(&test.Letter, "letter", false, "send the weekly letter as it would be now")
+	c.Flags().BoolVar(&test.Letter, "letter", false, "send the current weekly report instead")
 	return c
 }
 
 func (a *app) alertRemoveCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "remove NAME", Short: "Remove a target", Args: exactly("NAME"),
+		Use: "remove NAME", Short: "Remove an alert target", Args: exactly("NAME"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			if err := c.RemoveAlertTarget(ctx, args[0]); err != nil {
 				return err

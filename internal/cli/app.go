@@ -52,9 +52,15 @@ func (a *app) main(ctx context.Context, args []string) int {
 
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
-		Use:           "grange",
-		Short:         "An object store for several places that speaks S3",
-		Long:          "Grange keeps files on small machines in several places and serves them by S3.\n\n" + exitHelp,
+		Use:   "grange",
+		Short: "Self-hosted files, websites, mail, calendars and logins on replicated storage",
+		Long: `Grange hosts an association's files, websites, mail, calendars and logins on
+replicated, S3-compatible storage that spans several sites.
+
+Run "grange server" to start a node, "grange setup" to prepare it for
+production, and "grange status" to check the cluster.
+
+` + exitHelp,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.ArbitraryArgs, // holder says what is wrong with them
@@ -62,7 +68,7 @@ func (a *app) root() *cobra.Command {
 	}
 	root.SetOut(a.out)
 	root.SetErr(a.err)
-	root.PersistentFlags().BoolVar(&a.json, "json", false, "write JSON, for programs")
+	root.PersistentFlags().BoolVar(&a.json, "json", false, "print output and errors as JSON")
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		return usage("%w%s; see \"%s --help\"", err, unknownFlag(c, err), c.CommandPath())
 	})
@@ -108,11 +114,11 @@ func holder(c *cobra.Command, args []string) error {
 // onNode gives a command the flags that say which node it speaks to.
 func (a *app) onNode(c *cobra.Command) *cobra.Command {
 	f := c.PersistentFlags()
-	f.StringVar(&a.dataDir, "data-dir", "", "data `DIR`ectory of the node on this machine")
+	f.StringVar(&a.dataDir, "data-dir", "", "use the local node whose data directory is `DIR`")
 	f.StringVar(&a.adminURL, "admin", "",
-		"`URL` of the node's admin API, instead of the data directory's node (or GRANGE_ADMIN)")
+		"admin API `URL`, instead of the local node (or GRANGE_ADMIN)")
 	f.StringVar(&a.tokenFile, "admin-token-file", "",
-		"`FILE` with the admin token (or GRANGE_ADMIN_TOKEN with the token itself)")
+		"read the admin token from `FILE` (or set GRANGE_ADMIN_TOKEN)")
 	return c
 }
 

@@ -13,22 +13,23 @@ import (
 )
 
 func (a *app) booksCommand() *cobra.Command {
-	return a.onNode(group("books", "Keep the association's books",
+	return a.onNode(group("books", "Import, report on and close the association's books",
 		a.booksImportCommand(), a.booksBalanceCommand(), a.booksExportCommand(), a.booksReverseCommand(),
 		a.booksCloseCommand()))
 }
 
 func (a *app) membersCommand() *cobra.Command {
-	return a.onNode(group("members", "Import and export the register of members and users",
+	return a.onNode(group("members", "Import and export the member register",
 		&cobra.Command{
-			Use: "import FILE", Short: "Add and change members and users by a CSV file", Args: exactly("FILE"),
-			Long: "Import reads the columns that export writes. Only \"name\" is needed. FILE \"-\" is the standard input.",
+			Use: "import FILE", Short: "Add or update members and users from a CSV file", Args: exactly("FILE"),
+			Long: `Add or update members and users from a CSV file with the columns that "export"
+writes. Only "name" is required. Use "-" to read standard input.`,
 			RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 				return a.importFile(args[0], func(file []byte) (admin.ImportedLines, error) { return c.ImportMembers(ctx, file) })
 			}),
 		},
 		&cobra.Command{
-			Use: "export", Short: "Print the register as CSV", Args: exactly(),
+			Use: "export", Short: "Print the member register as CSV", Args: exactly(),
 			RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 				return a.printFile(c.ExportMembers(ctx))
 			}),
@@ -85,17 +86,21 @@ func (a *app) printFile(f admin.ExportedFile, err error) error {
 
 func (a *app) booksImportCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use: "import FILE", Short: "Book the lines of a CSV file: date, text, amount, category", Args: exactly("FILE"),
-		Long: `Import books all lines, or none. A line that the books have already is left out. A header may stand first.
-Money that went out has a minus. The category is a number of the French chart, a name in English or French, a name of
-your own, or "opening" for the money with which the books begin. FILE "-" is the standard input.
+		Use: "import FILE", Short: "Import transactions from a CSV file", Args: exactly("FILE"),
+		Long: `Import transactions from a CSV file with the columns date, text, amount and
+category. The header is optional. Use "-" to read standard input. One invalid
+line rejects the whole file; lines that are already booked are skipped.
+
+Expenses are negative. The category is an account number of the French chart of
+accounts, its English or French name, a name of your own, or "opening" for the
+opening balance.
 
     2022-01-01,Bank account,53122.70,opening
     2022-03-14,Ada Lovelace,15.00,dues
     2022-04-02,Two disks,-189.90,6063`,
 	}
 	account := c.Flags().String("account", string(books.Bank),
-		"`NUMBER` of the account that the file is about; 530 is cash")
+		"`NUMBER` of the bank or cash account; 530 is cash")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		return a.importFile(args[0], func(file []byte) (admin.ImportedLines, error) {
 			return client.ImportBooks(ctx, file, *account)
@@ -105,11 +110,11 @@ your own, or "opening" for the money with which the books begin. FILE "-" is the
 }
 
 func yearFlag(c *cobra.Command) *string {
-	return c.Flags().String("year", "", "`YEAR` in which the financial year begins (default: the present one)")
+	return c.Flags().String("year", "", "`YEAR` in which the financial year starts (default: the current one)")
 }
 
 func (a *app) booksBalanceCommand() *cobra.Command {
-	c := &cobra.Command{Use: "balance", Short: "Show the statement and the balance sheet of a year", Args: exactly()}
+	c := &cobra.Command{Use: "balance", Short: "Show a year's income statement and balance sheet", Args: exactly()}
 	year := yearFlag(c)
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
 		b, err := client.Balance(ctx, *year)
@@ -134,10 +139,10 @@ func (a *app) booksBalanceCommand() *cobra.Command {
 }
 
 func (a *app) booksExportCommand() *cobra.Command {
-	c := &cobra.Command{Use: "export", Short: "Print a year of the books for another program", Args: exactly()}
+	c := &cobra.Command{Use: "export", Short: "Export a year's accounts or entries", Args: exactly()}
 	year := yearFlag(c)
 	format := c.Flags().String("format", string(books.Entries),
-		"`FORMAT`: pdf or csv for the annual accounts; entries (CSV), fec or hledger for all entries")
+		"output `FORMAT`: pdf or csv (annual accounts); entries, fec or hledger (all entries)")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
 		return a.printFile(client.ExportBooks(ctx, *year, *format))
 	})
@@ -146,7 +151,7 @@ func (a *app) booksExportCommand() *cobra.Command {
 
 func (a *app) booksReverseCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "reverse NUMBER", Short: "Cancel an entry, such as 2025-0017, by its opposite", Args: exactly("NUMBER"),
+		Use: "reverse NUMBER", Short: "Cancel an entry, such as 2025-0017, with a reversing entry", Args: exactly("NUMBER"),
 		RunE: a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 			r, err := client.ReverseEntry(ctx, args[0])
 			if err != nil {
@@ -158,9 +163,9 @@ func (a *app) booksReverseCommand() *cobra.Command {
 }
 
 func (a *app) booksCloseCommand() *cobra.Command {
-	c := &cobra.Command{Use: "close", Short: "Close a year of the books for good", Args: exactly()}
-	year := c.Flags().String("year", "", "`YEAR` in which the financial year begins")
-	yes := c.Flags().Bool("yes", false, "do it: nobody can open the year again")
+	c := &cobra.Command{Use: "close", Short: "Close a financial year permanently", Args: exactly()}
+	year := c.Flags().String("year", "", "`YEAR` in which the financial year starts")
+	yes := c.Flags().Bool("yes", false, "confirm; a closed year cannot be reopened")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
 		if *year == "" || !*yes {
 			return usage("nobody can open a closed year again: name it with --year, and say --yes")

@@ -17,11 +17,12 @@ func (a *app) voteCommand() *cobra.Command {
 	var given tally.Rules
 	var grades string
 	c := &cobra.Command{
-		Use: "tally FILE", Short: "Count a file of ballots; no node is needed", Args: exactly("FILE"),
-		Long: `Count a file of ballots, or with "-" the standard input. No node is needed.
+		Use: "tally FILE", Short: "Count the ballots in a file, offline", Args: exactly("FILE"),
+		Long: `Count the ballots in a file, or on standard input with "-". No node is needed.
 
-Each line is one ballot: "ada=Excellent,bob=Good" for majority judgment, or "yes", "no" or "abstain" for a motion.
-A candidate whom a ballot leaves out gets the worst grade. A file that the console has published needs no flags.`,
+Each line is one ballot: "ada=Excellent,bob=Good" for majority judgment, or
+"yes", "no" or "abstain" for a motion. A candidate missing from a ballot gets
+the lowest grade. A ballot file published by the console needs no flags.`,
 		Example: "  grange association vote tally ballots.txt --grades 'Excellent,Good,Fair,Poor,Reject'",
 		RunE: func(_ *cobra.Command, args []string) error {
 			from := a.in
@@ -51,11 +52,11 @@ A candidate whom a ballot leaves out gets the worst grade. A file that the conso
 			}{f.Rules, result}, func(w io.Writer) { printTally(w, f.Rules, result) })
 		},
 	}
-	c.Flags().StringVar(&grades, "grades", "", "the grades, the best first, with commas between them")
-	c.Flags().IntVar(&given.Seats, "seats", 0, "how many candidates are elected (default 1)")
+	c.Flags().StringVar(&grades, "grades", "", "comma-separated `GRADES`, best first")
+	c.Flags().IntVar(&given.Seats, "seats", 0, "`NUMBER` of candidates to elect (default 1)")
 	c.Flags().StringVar((*string)(&given.Majority), "majority", "",
-		"what a motion needs: simple (the default), absolute, or a fraction such as 2/3")
-	return group("vote", "Check the result of a vote", c)
+		"`MAJORITY` for a motion: simple, absolute or a fraction such as 2/3 (default simple)")
+	return group("vote", "Verify the result of a vote", c)
 }
 
 func printTally(w io.Writer, rules tally.Rules, r tally.Result) {

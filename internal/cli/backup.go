@@ -18,9 +18,10 @@ import (
 	"grange/internal/ops/backup/target"
 )
 
-const targetHelp = `TARGET is a directory on the node's machine, such as a USB disk, or s3://BUCKET/PREFIX at any S3 store. The passphrase is in
-GRANGE_BACKUP_PASSPHRASE or in the file of --passphrase-file. For S3 the key is in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and the
-address in AWS_ENDPOINT_URL or --endpoint.`
+const targetHelp = `TARGET is a directory on the node's machine, such as a USB disk, or
+s3://BUCKET/PREFIX on any S3 service. The passphrase comes from
+GRANGE_BACKUP_PASSPHRASE or --passphrase-file. For S3, set AWS_ACCESS_KEY_ID,
+AWS_SECRET_ACCESS_KEY, and AWS_ENDPOINT_URL or --endpoint.`
 
 // backupTarget is what the commands about backups have in common.
 type backupTarget struct {
@@ -34,9 +35,9 @@ type backupTarget struct {
 func (t *backupTarget) at(c *cobra.Command) *cobra.Command {
 	f := c.PersistentFlags()
 	f.StringVar(&t.passphraseFile, "passphrase-file", "",
-		"`FILE` with the passphrase (or GRANGE_BACKUP_PASSPHRASE with the passphrase itself)")
-	f.StringVar(&t.endpoint, "endpoint", "", "`URL` of the S3 store (or AWS_ENDPOINT_URL; default AWS)")
-	f.StringVar(&t.region, "region", "", "`NAME` of its region (or AWS_REGION)")
+		"read the passphrase from `FILE` (or set GRANGE_BACKUP_PASSPHRASE)")
+	f.StringVar(&t.endpoint, "endpoint", "", "endpoint `URL` of an S3 target (or AWS_ENDPOINT_URL; default: AWS)")
+	f.StringVar(&t.region, "region", "", "`REGION` of an S3 target (or AWS_REGION)")
 	return t.a.onNode(c)
 }
 
@@ -156,12 +157,13 @@ func do(what string) func([]string) (admin.BackupJob, error) {
 func (a *app) backupCommand() *cobra.Command {
 	t := &backupTarget{a: a}
 	c := &cobra.Command{
-		Use: "backup TARGET", Short: "Back up the whole store", Args: exactly("TARGET"),
-		Long: "Backup brings everything to the target that is not there yet: accounts, keys, settings, and buckets with " +
-			"all versions of their\n" +
-			"objects and all items. Each backup can be restored by itself. It runs on the node; stop it with Ctrl-C, and run " +
-			"it again to " +
-			"go on.\n\n" + targetHelp,
+		Use: "backup TARGET", Short: "Back up the whole cluster, or manage backups", Args: exactly("TARGET"),
+		Long: `Back up accounts, keys, settings and all buckets, with every object version and
+K2V item. Only data that the target lacks is sent, and each backup can be
+restored on its own. The backup runs on the node. Interrupt it with Ctrl-C and
+run the command again to resume.
+
+` + targetHelp,
 		RunE: t.run(do("backup"), func(w io.Writer, r admin.BackupResult) error {
 			m := r.Backups[0]
 			fmt.Fprintf(w, "backup\t%s\n", m.Name)
@@ -182,21 +184,26 @@ func (a *app) backupCommand() *cobra.Command {
 	}
 	c.AddCommand(
 		&cobra.Command{
-			Use: "init TARGET", Short: "Make a target for backups, under a passphrase", Args: exactly("TARGET"),
-			Long: "Init makes the target one for backups. Without the passphrase nothing can ever be restored: keep it on " +
-				"paper, in another house.\n\n" + targetHelp,
+			Use: "init TARGET", Short: "Initialize an encrypted backup target", Args: exactly("TARGET"),
+			Long: `Initialize a backup target and protect it with a passphrase. Nothing can be
+restored without the passphrase, so keep a paper copy off-site.
+
+` + targetHelp,
 			RunE: t.run(do("init"), func(w io.Writer, _ admin.BackupResult) error {
 				fmt.Fprintln(w, "ready\tkeep the passphrase in another place than the machines: nothing else opens the backups")
 				return nil
 			}),
 		},
 		&cobra.Command{
-			Use: "list TARGET", Short: "List the backups at a target", Args: exactly("TARGET"), Long: targetHelp,
+			Use: "list TARGET", Short: "List the backups at a target", Args: exactly("TARGET"),
+			Long: `List the backups at a target.
+
+` + targetHelp,
 			RunE: t.run(do("list"), listBackups),
 		},
 		t.checkCommand(), t.drillCommand(), t.forgetCommand(), t.pruneCommand(), t.scheduleCommand(),
 		&cobra.Command{
-			Use: "unschedule", Short: "Make no more backups by itself", Args: exactly(),
+			Use: "unschedule", Short: "Stop scheduled backups", Args: exactly(),
 			RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 				_, err := c.RunBackup(ctx, admin.BackupJob{Do: "unschedule"}, nil)
 				return err
@@ -222,9 +229,11 @@ var errUnsound = errors.New("backups are damaged: run \"grange backup\" now, whi
 func (t *backupTarget) checkCommand() *cobra.Command {
 	readData := false
 	c := &cobra.Command{
-		Use: "check TARGET", Short: "Tell whether all backups can be restored", Args: exactly("TARGET"),
-		Long: "Check looks whether everything is there that backups need. With --read-data it also reads every byte, which " +
-			"takes its time.\n\n" + targetHelp,
+		Use: "check TARGET", Short: "Check the integrity of the backups at a target", Args: exactly("TARGET"),
+		Long: `Check that the target has all data that its backups refer to. With --read-data,
+also read and verify that data, which takes longer.
+
+` + targetHelp,
 		RunE: t.run(func([]string) (admin.BackupJob, error) { return admin.BackupJob{Do: "check", ReadData: readData}, nil },
 			func(w io.Writer, r admin.BackupResult) error {
 				c := r.Checked
@@ -249,25 +258,27 @@ func (t *backupTarget) checkCommand() *cobra.Command {
 				return nil
 			}),
 	}
-	c.Flags().BoolVar(&readData, "read-data", false, "read every byte at the target")
+	c.Flags().BoolVar(&readData, "read-data", false, "read and verify all data at the target")
 	return c
 }
 
 // keepFlags are the flags that say which backups stay.
 func keepFlags(c *cobra.Command, k *backup.Keep) {
 	c.Flags().IntVar(&k.Last, "keep-last", 0, "keep the last `N` backups")
-	c.Flags().IntVar(&k.Daily, "keep-daily", 0, "keep the last backup of `N` days")
-	c.Flags().IntVar(&k.Weekly, "keep-weekly", 0, "keep the last backup of `N` weeks")
-	c.Flags().IntVar(&k.Monthly, "keep-monthly", 0, "keep the last backup of `N` months")
+	c.Flags().IntVar(&k.Daily, "keep-daily", 0, "keep one backup for each of the last `N` days that have one")
+	c.Flags().IntVar(&k.Weekly, "keep-weekly", 0, "keep one backup for each of the last `N` weeks that have one")
+	c.Flags().IntVar(&k.Monthly, "keep-monthly", 0, "keep one backup for each of the last `N` months that have one")
 }
 
 func (t *backupTarget) forgetCommand() *cobra.Command {
 	var keep backup.Keep
 	c := &cobra.Command{
-		Use: "forget TARGET [NAME...]", Short: "Let old backups go",
-		Long: "Forget removes the backups with the names, or all that no --keep flag keeps. The last one always stays, " +
-			"unless it is named. The room is free\n" +
-			"after \"grange backup prune\".\n\n" + targetHelp,
+		Use: "forget TARGET [NAME...]", Short: "Remove backups by name or by retention policy",
+		Long: `Remove the named backups, or all backups that no --keep flag retains. The latest
+backup is removed only if you name it. Run "grange backup prune" afterwards to
+free the space.
+
+` + targetHelp,
 		Args: func(c *cobra.Command, args []string) error { return exactly("TARGET")(c, args[:min(1, len(args))]) },
 		RunE: t.run(func(args []string) (admin.BackupJob, error) {
 			if len(args) == 1 && keep == (backup.Keep{}) {
@@ -292,13 +303,16 @@ func (t *backupTarget) scheduleCommand() *cobra.Command {
 	var keep backup.Keep
 	at, drillDays := "", 0
 	c := &cobra.Command{
-		Use: "schedule TARGET", Short: "Let the cluster make a backup each night", Args: exactly("TARGET"),
-		Long: "Schedule lets the cluster back up to the target each day: the first time now, and then at the time of --at. " +
-			"Where the target is a directory, the node\n" +
-			"that is asked does it; else any node that is up. Old backups go as the --keep flags say; without one all stay. " +
-			"The passphrase, and the key\n" +
-			"of an S3 store, are kept in the catalog. \"grange status\" tells when the last backup was, and warns when none " +
-			"came for two days.\n\n" + targetHelp,
+		Use: "schedule TARGET", Short: "Schedule a daily backup", Args: exactly("TARGET"),
+		Long: `Back up now, and then every day at the time given by --at. If the target is a
+directory, the node that receives this command runs the backups; otherwise any
+node that is up does. The --keep flags set the retention policy; without them
+all backups are kept.
+
+The passphrase and the S3 credentials are stored in the cluster. "grange status"
+shows the last backup and warns after two days without one.
+
+` + targetHelp,
 		RunE: t.run(func([]string) (admin.BackupJob, error) {
 			return admin.BackupJob{Do: "schedule", At: at, Keep: keep, DrillDays: drillDays}, nil
 		},
@@ -307,17 +321,19 @@ func (t *backupTarget) scheduleCommand() *cobra.Command {
 				return nil
 			}),
 	}
-	c.Flags().StringVar(&at, "at", "03:00", "`TIME` of the day")
-	c.Flags().IntVar(&drillDays, "drill-days", 0, "follow the backup with a restore drill every `N` days")
+	c.Flags().StringVar(&at, "at", "03:00", "`TIME` of day")
+	c.Flags().IntVar(&drillDays, "drill-days", 0, "run a restore test after the backup every `N` days")
 	keepFlags(c, &keep)
 	return c
 }
 
 func (t *backupTarget) pruneCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "prune TARGET", Short: "Free the room that only forgotten backups used", Args: exactly("TARGET"),
-		Long: "Prune removes from the target what no backup needs any more. It does nothing while a backup or a restore " +
-			"runs there.\n\n" + targetHelp,
+		Use: "prune TARGET", Short: "Delete data that no backup refers to", Args: exactly("TARGET"),
+		Long: `Delete data that no remaining backup refers to. Nothing is deleted while a
+backup or restore is using the target.
+
+` + targetHelp,
 		RunE: t.run(do("prune"), func(w io.Writer, r admin.BackupResult) error {
 			fmt.Fprintf(w, "freed\t%s\n", size(r.Pruned.Bytes))
 			if r.Pruned.Missing > 0 {
@@ -332,25 +348,34 @@ func (a *app) restoreCommand() *cobra.Command {
 	t := &backupTarget{a: a}
 	var o backup.RestoreOptions
 	c := &cobra.Command{
-		Use: "restore TARGET", Short: "Restore a backup: everything into a new store, one bucket, or one person",
+		Use: "restore TARGET", Short: "Restore a whole cluster, a bucket, a person or a group from a backup",
 		Args: exactly("TARGET"),
-		Long: "Restore brings back everything into a store that has no buckets; a first administrator who has stored " +
-			"nothing is replaced.\nWith --bucket it brings one bucket beside those that are there. Objects keep their " +
-			"versions, times and locks, and a bucket\nappears when it is complete.\n\n" +
-			"With --person or --group it copies mail into a folder, calendars and address books beside the others, and " +
-			"files into a new\nprivate bucket. Nothing that is there is changed, and sealed data stays sealed.\n\n" +
-			"Run the command again to go on after an interruption.\n\n" + targetHelp,
+		Long: `Restore everything into a cluster that has no buckets. A first administrator who
+has stored nothing is replaced.
+
+With --bucket, restore one bucket beside the existing ones. Objects keep their
+versions, timestamps and locks. A bucket appears once it is complete.
+
+With --person or --group, restore mail into a new folder, calendars and address
+books beside the existing ones, and files into a new private bucket. Existing
+data is not changed, and data encrypted to a person's key stays encrypted.
+
+Run the command again to resume after an interruption.
+
+` + targetHelp,
 	}
 	c.Flags().StringVar(&o.Backup, "backup", "",
-		"`NAME` of the backup, or its beginning, such as 202612 (default the last one)")
-	c.Flags().StringVar(&o.Bucket, "bucket", "", "`NAME` of the only bucket to restore")
-	c.Flags().StringVar(&o.As, "as", "", "`NAME` that the bucket gets")
+		"backup `NAME` or prefix, such as 202612 (default: the latest)")
+	c.Flags().StringVar(&o.Bucket, "bucket", "", "restore only this `BUCKET`")
+	c.Flags().StringVar(&o.As, "as", "", "restore the bucket under this `NAME`")
 	c.Flags().StringVar(&o.Account, "account", "",
-		"`NAME` of the account that the bucket is for (default the one that it belonged to)")
-	c.Flags().StringVar(&o.Person, "person", "", "`NAME` of the only person to restore")
-	c.Flags().StringVar(&o.Group, "group", "", "`NAME` of the only group to restore")
-	c.Flags().StringSliceVar(&o.Only, "only", nil, "`PARTS` of the person or group: mail, calendars, files (default all)")
-	c.Flags().StringVar(&o.Into, "into", "", "`NAME` for the folder and the copies (default restored-DATE-TIME)")
+		"`ACCOUNT` that will own the bucket (default: its original owner)")
+	c.Flags().StringVar(&o.Person, "person", "", "restore only this `PERSON`")
+	c.Flags().StringVar(&o.Group, "group", "", "restore only this `GROUP`")
+	c.Flags().StringSliceVar(&o.Only, "only", nil,
+		"`PARTS` of the person or group: mail, calendars, files (default: all)")
+	c.Flags().StringVar(&o.Into, "into", "",
+		"`NAME` of the new folder, calendars and bucket (default: restored-DATE-TIME)")
 	c.RunE = t.run(func([]string) (admin.BackupJob, error) {
 		if o.Bucket == "" && o.As+o.Account != "" {
 			return admin.BackupJob{}, usage("--as and --account are for one bucket: name it with --bucket")

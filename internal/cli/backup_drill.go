@@ -12,14 +12,18 @@ import (
 func (t *backupTarget) drillCommand() *cobra.Command {
 	job := admin.BackupJob{Do: "drill"}
 	c := &cobra.Command{
-		Use: "drill TARGET", Short: "Restore a backup into a scratch store, and read all of it", Args: exactly("TARGET"),
-		Long: "Drill proves that a backup can be restored with nothing but its passphrase. It restores into a scratch " +
-			"store, reads each service's data,\nand removes the store again. It reads the whole backup, and needs disk " +
-			"space for its metadata only.\n\nOPENED was decrypted and read. SEALED is complete and as it was stored, but " +
-			"needs a key that the operator lacks, as private mail does.\n\n" + targetHelp,
+		Use: "drill TARGET", Short: "Test a backup by restoring it into a temporary store", Args: exactly("TARGET"),
+		Long: `Test that a backup can be restored with only its passphrase. The drill restores
+into a temporary store, reads each service's data, and removes the store. It
+reads the whole backup but needs disk space only for metadata.
+
+In the report, OPENED data was decrypted and read. SEALED data is complete and
+unchanged, but needs a key that operators do not have, as private mail does.
+
+` + targetHelp,
 		RunE: t.run(func([]string) (admin.BackupJob, error) { return job, nil }, writeDrill),
 	}
-	c.Flags().StringVar(&job.Restore.Backup, "backup", "", "`NAME` of the backup, or its beginning (default the last one)")
+	c.Flags().StringVar(&job.Restore.Backup, "backup", "", "backup `NAME` or prefix (default: the latest)")
 	return c
 }
 

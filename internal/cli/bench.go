@@ -20,35 +20,36 @@ func (a *app) benchCommand() *cobra.Command {
 	o := &bench.Options{}
 	var size, partSize, mix string
 	c := &cobra.Command{
-		Use: "bench OPERATION", Short: "Load an S3 endpoint and tell how fast it is", Args: exactly("OPERATION"),
-		Long: "Bench does one operation (put, get, head, list, delete or mixed) over and over, against any S3 " +
-			"endpoint, and\n" +
-			"tells throughput and latency. It makes the bucket and the objects that it needs, and removes the objects again.",
+		Use: "bench OPERATION", Short: "Benchmark an S3 endpoint", Args: exactly("OPERATION"),
+		Long: `Repeat one operation (put, get, head, list, delete or mixed) against any S3
+endpoint and report throughput and latency. The command creates the bucket and
+objects that it needs, and deletes the objects afterwards.`,
 		Example: "  grange bench put --size 4KiB --concurrency 16\n  grange bench list --objects 1000000 --size 0 --keep " +
 			"--delimiter",
 	}
 	f := c.Flags()
 	f.StringVar(&o.Endpoint, "endpoint", cmp.Or(a.getenv("AWS_ENDPOINT_URL_S3"), a.getenv("AWS_ENDPOINT_URL"),
-		"http://127.0.0.1:3900"), "`URL` of the store (or AWS_ENDPOINT_URL)")
-	f.StringVar(&o.K2V, "k2v", "", "`URL` of the K2V API, to load that: put, get and list items instead of objects")
+		"http://127.0.0.1:3900"), "S3 endpoint `URL` (or AWS_ENDPOINT_URL)")
+	f.StringVar(&o.K2V, "k2v", "", "benchmark put, get or list on the K2V API at `URL` instead")
 	f.StringVar(&o.Region, "region", cmp.Or(a.getenv("AWS_REGION"), a.getenv("AWS_DEFAULT_REGION"), "grange"),
-		"`REGION` to sign for (or AWS_REGION)")
-	f.StringVar(&o.AccessKey, "access-key", "", "`ID` of the access key (or AWS_ACCESS_KEY_ID, GRANGE_ACCESS_KEY)")
-	f.StringVar(&o.SecretKey, "secret-key", "", "its `SECRET` (or AWS_SECRET_ACCESS_KEY, GRANGE_SECRET_KEY)")
-	f.StringVar(&o.Bucket, "bucket", "grange-bench", "`BUCKET` to work in; made if there is none")
-	f.BoolVar(&o.VirtualHost, "virtual-host", false, "name the bucket in the host instead of the path")
-	f.BoolVar(&o.Insecure, "insecure", false, "do not check the endpoint's certificate")
-	f.StringVar(&size, "size", "1MiB", "`SIZE` of an object")
-	f.StringVar(&partSize, "part-size", "0", "put objects above this `SIZE` in parts; 0: never")
+		"signing `REGION` (or AWS_REGION)")
+	f.StringVar(&o.AccessKey, "access-key", "", "access key `ID` (or AWS_ACCESS_KEY_ID, GRANGE_ACCESS_KEY)")
+	f.StringVar(&o.SecretKey, "secret-key", "",
+		"`SECRET` of the access key (or AWS_SECRET_ACCESS_KEY, GRANGE_SECRET_KEY)")
+	f.StringVar(&o.Bucket, "bucket", "grange-bench", "`BUCKET` to use; created if missing")
+	f.BoolVar(&o.VirtualHost, "virtual-host", false, "use virtual-hosted-style requests")
+	f.BoolVar(&o.Insecure, "insecure", false, "skip TLS certificate verification")
+	f.StringVar(&size, "size", "1MiB", "object `SIZE`")
+	f.StringVar(&partSize, "part-size", "0", "use multipart uploads above this `SIZE`; 0 disables them")
 	f.IntVar(&o.Concurrency, "concurrency", 8, "`NUMBER` of workers, each with one connection")
 	f.DurationVar(&o.Duration, "duration", o.Duration, "`DURATION` of the measurement (default 10s)")
-	f.DurationVar(&o.Warmup, "warmup", 0, "`DURATION` before it, which does not count")
+	f.DurationVar(&o.Warmup, "warmup", 0, "warm-up `DURATION`, excluded from the results")
 	f.IntVar(&o.Objects, "objects", 0,
-		"`NUMBER` of objects stored before get, head, list, delete and mixed (default: enough)")
-	f.BoolVar(&o.Delimiter, "delimiter", false, "list directory by directory")
-	f.StringVar(&mix, "mix", "", "`WEIGHTS` of mixed, such as get=60,put=30,list=5,delete=5")
-	f.BoolVar(&o.SignPayload, "sign-payload", false, "sign the hash of the content instead of sending UNSIGNED-PAYLOAD")
-	f.BoolVar(&o.Keep, "keep", false, "leave the objects, and use those that an earlier run left")
+		"`NUMBER` of objects to create for get, head, list, delete and mixed (default: automatic)")
+	f.BoolVar(&o.Delimiter, "delimiter", false, "list with a delimiter, one directory at a time")
+	f.StringVar(&mix, "mix", "", "`WEIGHTS` of the mixed workload, such as get=60,put=30,list=5,delete=5")
+	f.BoolVar(&o.SignPayload, "sign-payload", false, "sign the payload hash instead of sending UNSIGNED-PAYLOAD")
+	f.BoolVar(&o.Keep, "keep", false, "keep the objects, and reuse those of an earlier run")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		o.Op = bench.Op(args[0])
 		o.AccessKey = cmp.Or(o.AccessKey, a.getenv("AWS_ACCESS_KEY_ID"), a.getenv("GRANGE_ACCESS_KEY"))

@@ -22,7 +22,7 @@ func (a *app) bucketCommand() *cobra.Command {
 func (a *app) bucketCreateCommand() *cobra.Command {
 	var account string
 	c := &cobra.Command{
-		Use: "create NAME --account ACCOUNT", Short: "Make a bucket", Args: exactly("NAME"),
+		Use: "create NAME --account ACCOUNT", Short: "Create a bucket", Args: exactly("NAME"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			if account == "" {
 				return usage("--account is missing: a bucket belongs to an account")
@@ -41,7 +41,7 @@ func (a *app) bucketCreateCommand() *cobra.Command {
 func (a *app) bucketListCommand() *cobra.Command {
 	var account string
 	c := &cobra.Command{
-		Use: "list", Short: "List the buckets", Args: exactly(),
+		Use: "list", Short: "List buckets", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			buckets, err := c.Buckets(ctx, account)
 			if err != nil {
@@ -56,13 +56,13 @@ func (a *app) bucketListCommand() *cobra.Command {
 			})
 		}),
 	}
-	c.Flags().StringVar(&account, "account", "", "only the buckets of this `ACCOUNT`")
+	c.Flags().StringVar(&account, "account", "", "list only the buckets of this `ACCOUNT`")
 	return c
 }
 
 func (a *app) bucketShowCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "show BUCKET", Short: "Show a bucket with its exact counts", Args: exactly("BUCKET"),
+		Use: "show BUCKET", Short: "Show a bucket's usage and replication status", Args: exactly("BUCKET"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			b, err := c.Bucket(ctx, args[0])
 			if err != nil {
@@ -88,15 +88,16 @@ func (a *app) bucketDeleteCommand() *cobra.Command {
 			return a.deleted("bucket", args[0])
 		}),
 	}
-	command.Flags().BoolVar(&erase, "erase", false, "it holds mail or calendars (_service-...): delete all for good")
+	command.Flags().BoolVar(&erase, "erase", false,
+		"permanently delete a mail or calendar bucket (_service-...) and its content")
 	return command
 }
 
 // rightFlags adds --read, --write and --owner.
 func rightFlags(c *cobra.Command) func() []admin.Right {
-	read := c.Flags().Bool("read", false, "read and list objects")
-	write := c.Flags().Bool("write", false, "write and delete objects")
-	owner := c.Flags().Bool("owner", false, "change and delete the bucket and its configuration")
+	read := c.Flags().Bool("read", false, "permission to read and list objects")
+	write := c.Flags().Bool("write", false, "permission to write and delete objects")
+	owner := c.Flags().Bool("owner", false, "permission to configure and delete the bucket")
 	return func() (rights []admin.Right) {
 		for _, row := range []struct {
 			given bool
@@ -112,7 +113,7 @@ func rightFlags(c *cobra.Command) func() []admin.Right {
 
 func (a *app) bucketGrantCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use: "grant BUCKET KEY", Short: "Give a key rights on a bucket, beside those that it has",
+		Use: "grant BUCKET KEY", Short: "Grant an access key additional permissions on a bucket",
 		Args: exactly("BUCKET", "KEY"),
 	}
 	rights := rightFlags(c)
@@ -131,7 +132,7 @@ func (a *app) bucketGrantCommand() *cobra.Command {
 
 func (a *app) bucketRevokeCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use: "revoke BUCKET KEY", Short: "Take rights on a bucket from a key: those named, or all",
+		Use: "revoke BUCKET KEY", Short: "Revoke some or all of an access key's permissions on a bucket",
 		Args: exactly("BUCKET", "KEY"),
 	}
 	rights := rightFlags(c)
@@ -149,10 +150,10 @@ func (a *app) bucketQuotaCommand() *cobra.Command {
 	var bytes string
 	var objects int64
 	c := &cobra.Command{
-		Use: "quota BUCKET", Short: "Limit a bucket; what is not named stays, 0 is no limit", Args: exactly("BUCKET"),
+		Use: "quota BUCKET", Short: "Set a bucket's size or object quota", Args: exactly("BUCKET"),
 	}
-	c.Flags().StringVar(&bytes, "size", "", "`SIZE` of all content together, such as 500GB")
-	c.Flags().Int64Var(&objects, "objects", 0, "`NUMBER` of objects")
+	c.Flags().StringVar(&bytes, "size", "", "maximum total `SIZE`, such as 500GB; 0 for unlimited")
+	c.Flags().Int64Var(&objects, "objects", 0, "maximum `NUMBER` of objects; 0 for unlimited")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		b, err := client.Bucket(ctx, args[0])
 		if err != nil {
@@ -179,14 +180,14 @@ func (a *app) bucketQuotaCommand() *cobra.Command {
 
 func (a *app) bucketCopiesCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "copies BUCKET N", Short: "Choose how many copies the content of a bucket has", Args: exactly("BUCKET", "N"),
-		Long: "Copies stand in different zones. A bucket has as many as the cluster keeps (\"grange layout copies\"), " +
-			"until this gives it a\n" +
-			"number of its own: 2 for what could be had again, 3 for what could not. \"default\" takes that back. It can be " +
-			"changed at any\n" +
-			"time, and holds at once. Copies that are missing then are made, and those that are too many go when all others " +
-			"are there:\n" +
-			"\"grange bucket show\" tells whether that is proven.",
+		Use: "copies BUCKET N", Short: "Set a bucket's replication factor", Args: exactly("BUCKET", "N"),
+		Long: `Set a bucket's replication factor, for example 2 for data that can be recreated
+and 3 for data that cannot. "default" returns to the cluster's factor (see
+"grange layout copies"). Replicas are placed in different zones.
+
+The change takes effect immediately. Missing replicas are created, and excess
+replicas are deleted once all others exist. "grange bucket show" reports when
+the result has been verified.`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			n := 0
 			if args[1] != "default" {

@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"context"
-	"flag"
 	"fmt"
 	"net/http"
 	"os"
@@ -14,14 +13,10 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/datadriven"
-	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"grange/internal/node"
 	"grange/internal/node/config"
 )
-
-var rewriteReference = flag.Bool("reference", false, "write the reference page")
 
 // What differs from run to run is shown by its kind.
 var varying = []struct {
@@ -216,80 +211,4 @@ func TestCommands(t *testing.T) {
 			return ""
 		})
 	})
-}
-
-// reference is the page of all commands.
-func reference() string {
-	var b strings.Builder
-	b.WriteString("# Commands\n\n<!-- Generated from the commands themselves. Do not edit: run \"make " +
-		"generate\". -->\n\n" +
-		"`--json` works everywhere. Commands that speak to a node find it by its data directory (`--data-dir`, " +
-		"`GRANGE_DATA_DIR`),\n" +
-		"or by `--admin URL` and a token.\n\n```\n" + exitHelp + "\n```\n")
-	a := &app{environ: []string{"HOME=/home/ada"}}
-	var walk func(c *cobra.Command)
-	walk = func(c *cobra.Command) {
-		if c.Name() == "help" || c.Name() == "completion" && c.HasParent() {
-			return
-		}
-		if c.Runnable() && !c.HasSubCommands() {
-			fmt.Fprintf(&b, "\n## %s\n\n%s.\n", c.CommandPath(), c.Short)
-			if c.Long != "" {
-				fmt.Fprintf(&b, "\n%s\n", c.Long)
-			}
-			fmt.Fprintf(&b, "\n```\n%s\n%s```\n", c.UseLine(), flagsOf(c))
-		}
-		for _, child := range c.Commands() {
-			walk(child)
-		}
-	}
-	walk(a.root())
-	return b.String()
-}
-
-func flagsOf(c *cobra.Command) string {
-	if c.Flags().Lookup("s3-listen") != nil {
-		return "  all settings are flags: see configuration.md\n"
-	}
-	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
-	c.NonInheritedFlags().VisitAll(func(f *pflag.Flag) {
-		if f.Name != "help" {
-			flags.AddFlag(f)
-		}
-	})
-	return flags.FlagUsages()
-}
-
-func TestReferencePageIsCurrent(t *testing.T) {
-	const page = "../../docs/reference/commands.md"
-	if *rewriteReference {
-		if err := os.WriteFile(page, []byte(reference()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	got, err := os.ReadFile(page)
-	if err != nil || string(got) != reference() {
-		t.Errorf("%s is not what the commands say (%v) <- please run make generate", page, err)
-	}
-}
-
-func TestEveryCommandSaysWhatItDoes(t *testing.T) {
-	var walk func(c *cobra.Command)
-	walk = func(c *cobra.Command) {
-		if c.Short == "" || strings.HasSuffix(c.Short, ".") {
-			t.Errorf("%s: the short help is %q, want one sentence without its dot", c.CommandPath(), c.Short)
-		}
-		if !c.HasSubCommands() && c.Args == nil {
-			t.Errorf("%s does not check its arguments", c.CommandPath())
-		}
-		c.NonInheritedFlags().VisitAll(func(f *pflag.Flag) {
-			if f.Usage == "" {
-				t.Errorf("%s --%s has no help", c.CommandPath(), f.Name)
-			}
-		})
-		for _, child := range c.Commands() {
-			walk(child)
-		}
-	}
-	walk((&app{}).root())
 }

@@ -10,15 +10,15 @@ import (
 )
 
 func (a *app) configCommand() *cobra.Command {
-	return group("config", "Look at the configuration, and change cluster-wide settings", a.configCheckCommand(),
+	return group("config", "Inspect the configuration and manage cluster-wide settings", a.configCheckCommand(),
 		a.configShowCommand(), a.configGetCommand(), a.configSetCommand(), a.configUnsetCommand(), a.configApplyCommand())
 }
 
 func (a *app) configCheckCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use: "check", Short: "Tell whether the server would start with this configuration", Args: exactly(),
-		Long: "Check reads the configuration as \"grange server\" does, with the same flags, and tells what is wrong with " +
-			"it.\nIt does not look at the data.",
+		Use: "check", Short: "Validate the configuration", Args: exactly(),
+		Long: `Read the configuration as "grange server" does, with the same flags, and report
+any errors. Stored data is not checked.`,
 	}
 	file := configFlags(c)
 	c.RunE = func(*cobra.Command, []string) error {
@@ -39,12 +39,13 @@ func (a *app) configCheckCommand() *cobra.Command {
 
 func (a *app) configShowCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use: "show", Short: "Show the configuration that the server would start with, as a file", Args: exactly(),
-		Long: "A comment above a value says where it comes from: the cluster, the file, the environment or a flag. The " +
-			"others are defaults.\nWith --json --origins each setting is an object of its value and its origin.",
+		Use: "show", Short: "Print the effective configuration as TOML", Args: exactly(),
+		Long: `Print the configuration that "grange server" would start with. A comment above a
+value names its source: the cluster, the file, the environment or a flag. Values
+without a comment are defaults.`,
 	}
 	file := configFlags(c)
-	origins := c.Flags().Bool("origins", false, "with --json, tell where each value comes from")
+	origins := c.Flags().Bool("origins", false, "with --json, print each setting as an object with its value and origin")
 	c.RunE = func(*cobra.Command, []string) error {
 		l, err := a.load(c, *file)
 		if err != nil {
@@ -61,8 +62,9 @@ func (a *app) configShowCommand() *cobra.Command {
 
 // configFlags gives a command all settings as flags, and the one that names the file.
 func configFlags(c *cobra.Command) (file *string) {
-	file = c.Flags().String("config", "", "configuration `FILE` (or GRANGE_CONFIG; "+config.SystemFile+" if it is there)")
+	file = c.Flags().String("config", "", "configuration `FILE` (or GRANGE_CONFIG; default: "+config.SystemFile+")")
 	config.AddFlags(c.Flags())
+	c.SetUsageFunc(usageByTopic)
 	return file
 }
 

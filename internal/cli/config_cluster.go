@@ -28,8 +28,10 @@ func valuesOf(l *config.Loaded) map[string]admin.ConfigValue {
 
 func (a *app) configGetCommand() *cobra.Command {
 	return a.onNode(&cobra.Command{
-		Use: "get [SETTING]", Short: "Show the cluster-wide settings, and which nodes differ", Args: optional("SETTING"),
-		Long: "With a SETTING it prints the cluster's value alone, and ends with exit code 3 if the cluster has none.",
+		Use:   "get [SETTING]",
+		Short: "Show cluster-wide settings and the nodes that override them", Args: optional("SETTING"),
+		Long: `Show the cluster-wide settings and the nodes that override them. With SETTING,
+print only its value, or exit with code 3 if the cluster has none.`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			all, err := c.ClusterConfig(ctx)
 			if err != nil {
@@ -103,9 +105,10 @@ func configNotes(all admin.ClusterConfig) (notes []string) {
 
 func (a *app) configSetCommand() *cobra.Command {
 	return a.onNode(&cobra.Command{
-		Use: "set SETTING=VALUE...", Short: "Store settings for all nodes", Args: atLeastOne("SETTING=VALUE"),
-		Long: "Set stores all of the settings or none. A node's own file, environment or flag goes before them. Lists have " +
-			"commas between\ntheir entries. Nodes use the values from their next start on: see \"grange config apply\".",
+		Use: "set SETTING=VALUE...", Short: "Set cluster-wide settings", Args: atLeastOne("SETTING=VALUE"),
+		Long: `Store one or more settings for all nodes, atomically. Separate list items with
+commas. A node's own file, environment and flags override the cluster's values.
+Nodes use the new values after a restart; see "grange config apply".`,
 		Example: "  grange config set sftp.listen=:2222 console.name='The choir'",
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			change := admin.ConfigChange{Set: map[string]string{}}
@@ -126,7 +129,7 @@ func (a *app) configSetCommand() *cobra.Command {
 
 func (a *app) configUnsetCommand() *cobra.Command {
 	return a.onNode(&cobra.Command{
-		Use: "unset SETTING...", Short: "Remove settings that are stored for all nodes", Args: atLeastOne("SETTING"),
+		Use: "unset SETTING...", Short: "Remove cluster-wide settings", Args: atLeastOne("SETTING"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			return a.changeConfig(ctx, c, admin.ConfigChange{Unset: args})
 		}),
@@ -149,9 +152,10 @@ func (a *app) changeConfig(ctx context.Context, c *admin.Client, change admin.Co
 
 func (a *app) configApplyCommand() *cobra.Command {
 	return a.onNode(&cobra.Command{
-		Use: "apply", Short: "Restart the nodes whose settings have changed, one at a time", Args: exactly(),
-		Long: "Apply waits until each node serves again before it restarts the next, and stops at one that does not. " +
-			"Clients wait for a\nmoment and are not refused.",
+		Use: "apply", Short: "Apply changed settings with a rolling restart", Args: exactly(),
+		Long: `Restart the nodes whose settings have changed, one at a time. The command waits
+until each node is serving again, and stops if one fails. Clients see a short
+delay, not refused connections.`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			restarted, all, err := a.applyConfig(ctx, c)
 			if err != nil {

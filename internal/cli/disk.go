@@ -12,20 +12,19 @@ import (
 )
 
 func (a *app) diskCommand() *cobra.Command {
-	return a.onNode(group("disk", "Take disks out of a node", a.diskDrainCommand(), a.diskListCommand(),
+	return a.onNode(group("disk", "Drain, list and remove a node's disks", a.diskDrainCommand(), a.diskListCommand(),
 		a.diskForgetCommand()))
 }
 
 func (a *app) diskDrainCommand() *cobra.Command {
 	var stop bool
 	c := &cobra.Command{
-		Use: "drain DISK", Short: "Move the blocks of a working disk to the node's other disks", Args: exactly("DISK"),
-		Long: "Drain is for a disk that is to be taken out while it still works, named by its id or path. The node goes on " +
-			"serving, and puts\n" +
-			"nothing new there. \"grange status\" tells when the disk is empty: then take it out of block_dirs and start the " +
-			"node again.",
+		Use: "drain DISK", Short: "Move a disk's blocks to the node's other disks", Args: exactly("DISK"),
+		Long: `Empty a working disk so that it can be removed. DISK is its ID or path. The node
+keeps serving and writes nothing new to the disk. When "grange status" shows it
+empty, remove it from block_dirs and restart the node.`,
 	}
-	c.Flags().BoolVar(&stop, "stop", false, "let the disk be used again")
+	c.Flags().BoolVar(&stop, "stop", false, "stop draining and use the disk again")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		d, err := client.DrainDisk(ctx, args[0], !stop)
 		if err != nil {
@@ -45,7 +44,7 @@ func (a *app) diskDrainCommand() *cobra.Command {
 
 func (a *app) diskListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the block directories that must be there at the next start, while the node is down",
+		Use: "list", Short: "List the block directories that a stopped node requires",
 		Args: exactly(),
 		RunE: func(*cobra.Command, []string) error {
 			l, err := a.settings()
@@ -69,12 +68,13 @@ func (a *app) diskListCommand() *cobra.Command {
 func (a *app) diskForgetCommand() *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
-		Use: "forget DISK", Short: "Let the node start without a disk that is lost for good", Args: exactly("DISK"),
-		Long: "Let the node start without a disk that is lost for good, named by its id or path.\n\n" +
-			"Its copies of blocks are given up. In a cluster the node fetches them again from the others; on a node that is " +
-			"alone, the\n" +
-			"objects of which it held a part cannot be read any more. A disk that is only not mounted needs no forgetting: " +
-			"mount it.",
+		Use: "forget DISK", Short: "Let a node start without a failed disk", Args: exactly("DISK"),
+		Long: `Let a node start without a disk that is permanently lost. DISK is its ID or
+path.
+
+The replicas on the disk are abandoned. In a cluster, the node fetches them
+again from other nodes. On a single node, objects that had a block on the disk
+become unreadable. If the disk is only unmounted, mount it instead.`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			if !yes {
 				return usage("say --yes when disk %s is really lost: a disk that is not mounted must not be forgotten", args[0])
@@ -94,6 +94,6 @@ func (a *app) diskForgetCommand() *cobra.Command {
 			})
 		},
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "the disk is lost for good")
+	c.Flags().BoolVar(&yes, "yes", false, "confirm that the disk is permanently lost")
 	return c
 }

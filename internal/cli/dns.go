@@ -18,14 +18,14 @@ import (
 )
 
 func (a *app) dnsCommand() *cobra.Command {
-	return a.onNode(group("dns", "Manage DNS zones, records and providers, and check the names", a.dnsCheckCommand(),
+	return a.onNode(group("dns", "Manage and check DNS zones, records and providers", a.dnsCheckCommand(),
 		a.dnsCertificatesCommand(), a.dnsZoneCommand(), a.dnsRecordCommand(), a.dnsSecondaryCommand(),
 		a.dnsProviderCommand()))
 }
 
 func (a *app) dnsCertificatesCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "certificates", Short: "List the certificates of the names, and when they end", Args: exactly(),
+		Use: "certificates", Short: "List TLS certificates and their expiry dates", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
 			all, err := client.Certificates(ctx)
 			if err != nil {
@@ -69,13 +69,14 @@ func (a *app) dnsCheckCommand() *cobra.Command {
 	var server string
 	var addresses []string
 	c := &cobra.Command{
-		Use: "check", Short: "Tell which DNS records are missing or wrong, in a form to paste", Args: exactly(),
-		Long: "Check looks up the names that follow from the settings, the domains of sites and the hosts of routes, and " +
-			"compares where they\nlead with the addresses that the other zones reach (see \"grange reach\").",
+		Use: "check", Short: "Check DNS records and print the missing ones", Args: exactly(),
+		Long: `Look up the host names of all services, websites and routes, and compare the
+answers with the nodes' public addresses (see "grange reach"). Missing or wrong
+records are printed in zone file format.`,
 	}
-	c.Flags().StringVar(&server, "server", "", "name server to ask, `HOST:PORT`, instead of the one of this machine")
+	c.Flags().StringVar(&server, "server", "", "query the name server at `HOST:PORT` instead of the system resolver")
 	c.Flags().StringArrayVar(&addresses, "address", nil,
-		"`IP` address at which nodes are reached from outside, instead of what they know; may be repeated")
+		"expect this public `IP` address instead of the detected ones (repeatable)")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
 		d, err := client.DNS(ctx)
 		if err != nil {

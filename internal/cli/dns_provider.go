@@ -16,7 +16,7 @@ import (
 )
 
 func (a *app) dnsProviderCommand() *cobra.Command {
-	return group("provider", "Keep records current in zones that a DNS provider hosts",
+	return group("provider", "Keep records up to date at an external DNS provider",
 		a.dnsProviderAddCommand(), a.dnsProviderPlanCommand(), a.dnsProviderApplyCommand(), a.dnsProviderListCommand(),
 		a.dnsProviderRemoveCommand())
 }
@@ -25,18 +25,22 @@ func (a *app) dnsProviderAddCommand() *cobra.Command {
 	var settings dnsprovider.ZoneSettings
 	var credentialsFile string
 	c := &cobra.Command{
-		Use: "add PROVIDER NAME", Short: "Store the credentials for a zone, and show a dry run",
+		Use: "add PROVIDER NAME", Short: "Store a zone's provider credentials and show a dry run",
 		Args: exactly("PROVIDER", "NAME"),
-		Long: "PROVIDER is cloudflare, desec, gandi, hetzner, ovh or rfc2136. With gandi-glue or ovh-glue, only the glue\n" +
-			"records of a zone that is delegated to the cluster are kept. No record changes before \"apply\".",
+		Long: `Store the credentials for a zone and show a dry run. No record changes until you
+run "grange dns provider apply".
+
+PROVIDER is cloudflare, desec, gandi, hetzner, ovh or rfc2136. For a zone that
+is delegated to the cluster, gandi-glue and ovh-glue update only its glue
+records.`,
 		Example: "  grange dns provider add gandi example.org --credentials-file token.txt\n" +
 			"  grange dns provider add rfc2136 example.org --endpoint ns1.example.org:53 --credentials-file tsig.key",
 	}
 	f := c.Flags()
 	f.StringVar(&credentialsFile, "credentials-file", "",
-		"`FILE` with the API token, OVH's keys or the TSIG key; \"-\" is standard input")
-	f.StringVar(&settings.Endpoint, "endpoint", "", "`URL` of the API if it is not the usual one; HOST:PORT for rfc2136")
-	f.BoolVar(&settings.Replace, "replace", false, "replace the credentials of a zone that has this provider")
+		"read the API token, OVH keys or TSIG key from `FILE` (\"-\" for standard input)")
+	f.StringVar(&settings.Endpoint, "endpoint", "", "custom API `URL`, or HOST:PORT for rfc2136")
+	f.BoolVar(&settings.Replace, "replace", false, "replace the credentials of a zone that already uses this provider")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) (err error) {
 		if credentialsFile == "" {
 			return usage("name the file with the credentials: --credentials-file FILE")
@@ -63,8 +67,8 @@ func (a *app) dnsProviderAddCommand() *cobra.Command {
 
 func addPlanFlags(c *cobra.Command, choices *dnsprovider.PlanChoices) {
 	c.Flags().StringArrayVar(&choices.Adopt, "adopt", nil,
-		"replace the foreign records of a `CONFLICT`, such as example.org/MX, or of \"all\"; may be repeated")
-	c.Flags().BoolVar(&choices.Prune, "prune", false, "remove the held records")
+		"overwrite the existing records of a `CONFLICT`, such as example.org/MX or \"all\" (repeatable)")
+	c.Flags().BoolVar(&choices.Prune, "prune", false, "delete the records that the plan lists as held")
 }
 
 func (a *app) dnsProviderPlanCommand() *cobra.Command {
@@ -130,8 +134,10 @@ func writePlan(w io.Writer, plan dnsprovider.ZonePlan) {
 func (a *app) dnsProviderApplyCommand() *cobra.Command {
 	var choices dnsprovider.PlanChoices
 	c := &cobra.Command{
-		Use: "apply DOMAIN", Short: "Carry out the plan, and keep the zone current", Args: exactly("DOMAIN"),
-		Long: "Apply waits until the records are written. It prints the records that it removes: keep that to restore them.",
+		Use: "apply DOMAIN", Short: "Apply the plan and keep the zone up to date", Args: exactly("DOMAIN"),
+		Long: `Apply the plan, wait until the records are written, and keep the zone up to date
+from then on. Deleted records are printed; save the output if you may need to
+restore them.`,
 		RunE: a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 			plan, err := client.ApplyDNSProvider(ctx, args[0], choices)
 			if err != nil {
@@ -184,7 +190,7 @@ func awaitSync(ctx context.Context, client *admin.Client, zone string) error {
 
 func (a *app) dnsProviderListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the zones at providers, and their state", Args: exactly(),
+		Use: "list", Short: "List provider-hosted zones and their status", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
 			zones, err := client.DNSProviders(ctx)
 			if err != nil {
@@ -221,7 +227,8 @@ func providerNote(z dnsprovider.ZoneStatus) string {
 
 func (a *app) dnsProviderRemoveCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "remove DOMAIN", Short: "Forget a zone's provider; the records stay there", Args: exactly("DOMAIN"),
+		Use:   "remove DOMAIN",
+		Short: "Stop updating a zone at its provider, leaving the records in place", Args: exactly("DOMAIN"),
 		RunE: a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 			if err := client.RemoveDNSProvider(ctx, args[0]); err != nil {
 				return err

@@ -16,7 +16,7 @@ import (
 )
 
 func (a *app) dnsRecordCommand() *cobra.Command {
-	return group("record", "Manage the records of the zones", a.dnsRecordAddCommand(), a.dnsRecordListCommand(),
+	return group("record", "Manage custom DNS records", a.dnsRecordAddCommand(), a.dnsRecordListCommand(),
 		a.dnsRecordRemoveCommand())
 }
 
@@ -38,14 +38,14 @@ func dnsRecordRequest(args []string) admin.DNSRecordRequest {
 
 func (a *app) dnsRecordAddCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use: "add NAME TYPE VALUE...", Short: "Add an own record", Args: atLeast("NAME", "TYPE", "VALUE"),
-		Long: "Add adds a record to the zone that NAME is in. Write all names in full. An own record replaces the\n" +
-			"computed ones of its name and type.",
+		Use: "add NAME TYPE VALUE...", Short: "Add a custom record", Args: atLeast("NAME", "TYPE", "VALUE"),
+		Long: `Add a record to the zone that contains NAME. Use fully qualified names. A custom
+record overrides the generated records of the same name and type.`,
 		Example: "  grange dns record add shop.example.org CNAME shops.example.net\n" +
 			"  grange dns record add example.org TXT 'site-verification=4f9a'\n" +
 			"  grange dns record add lists.example.org MX 10 mail.example.net --ttl 600",
 	}
-	ttl := c.Flags().Uint32("ttl", zonefile.DefaultTTL, "`SECONDS` for which resolvers keep the record")
+	ttl := c.Flags().Uint32("ttl", zonefile.DefaultTTL, "time to live in `SECONDS`")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		request := dnsRecordRequest(args)
 		request.TTL = ttl
@@ -57,7 +57,7 @@ func (a *app) dnsRecordAddCommand() *cobra.Command {
 
 func (a *app) dnsRecordRemoveCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "remove DOMAIN TYPE [VALUE...]", Short: "Remove an own record, or all of a name and type",
+		Use: "remove DOMAIN TYPE [VALUE...]", Short: "Remove one custom record, or all of a name and type",
 		Args: atLeast("DOMAIN", "TYPE"),
 		RunE: a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 			changes, err := client.RemoveDNSRecords(ctx, dnsRecordRequest(args))
@@ -71,8 +71,8 @@ func ownDNSRecords(all []admin.DNSRecord) []admin.DNSRecord {
 }
 
 func (a *app) dnsRecordListCommand() *cobra.Command {
-	c := &cobra.Command{Use: "list DOMAIN", Short: "List the records of a zone", Args: exactly("DOMAIN")}
-	ownOnly := c.Flags().Bool("own", false, "leave out the computed records")
+	c := &cobra.Command{Use: "list DOMAIN", Short: "List a zone's records", Args: exactly("DOMAIN")}
+	ownOnly := c.Flags().Bool("own", false, "list only custom records")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		records, err := client.DNSRecords(ctx, args[0])
 		if err != nil {
@@ -128,12 +128,13 @@ func (a *app) showDNSChanges(changes *admin.DNSChanges, dryRun bool, err error) 
 func (a *app) dnsZoneImportCommand() *cobra.Command {
 	var request admin.DNSImport
 	c := &cobra.Command{
-		Use: "import DOMAIN FILE", Short: "Import the records of a zone file as own records", Args: exactly("DOMAIN", "FILE"),
-		Long: "Import reads a zone file as BIND and most DNS providers export it; \"-\" is standard input. It skips the\n" +
-			"SOA, the zone's NS and DNSSEC records. If a line is wrong, it names the line and changes nothing.",
+		Use: "import DOMAIN FILE", Short: "Import custom records from a zone file", Args: exactly("DOMAIN", "FILE"),
+		Long: `Import a zone file as exported by BIND and most DNS providers. Use "-" to read
+standard input. SOA, apex NS and DNSSEC records are skipped. If a line is
+invalid, the command reports it and changes nothing.`,
 	}
-	c.Flags().BoolVar(&request.Replace, "replace", false, "remove the own records that the file does not have")
-	c.Flags().BoolVar(&request.DryRun, "dry-run", false, "only show what would change")
+	c.Flags().BoolVar(&request.Replace, "replace", false, "delete custom records that are not in the file")
+	c.Flags().BoolVar(&request.DryRun, "dry-run", false, "show the changes without making them")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) (err error) {
 		if request.File, err = a.readZoneFile(args[1]); err != nil {
 			return err
@@ -160,7 +161,7 @@ func (a *app) readZoneFile(path string) ([]byte, error) {
 
 func (a *app) dnsZoneExportCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "export DOMAIN", Short: "Print a zone as a zone file", Args: exactly("DOMAIN"),
+		Use: "export DOMAIN", Short: "Export a zone as a zone file", Args: exactly("DOMAIN"),
 		RunE: a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 			file, err := client.ExportDNSZone(ctx, args[0])
 			if err != nil {

@@ -12,24 +12,25 @@ import (
 )
 
 func (a *app) dnsZoneCommand() *cobra.Command {
-	return group("zone", "Manage the domains for which the nodes are the name servers",
+	return group("zone", "Manage the zones served by the built-in DNS server",
 		a.dnsZoneAddCommand(), a.dnsZoneListCommand(), a.dnsZoneShowCommand(), a.dnsZoneCheckCommand(),
 		a.dnsZoneChangeCommand(), a.dnsZoneImportCommand(), a.dnsZoneExportCommand(), a.dnsZoneRemoveCommand())
 }
 
-const serverDomainHelp = "`DOMAIN` of the name servers' names, which are ns-SITE.DOMAIN"
+const serverDomainHelp = "`DOMAIN` of the name servers, which are named ns-SITE.DOMAIN"
 
 func (a *app) dnsZoneAddCommand() *cobra.Command {
 	var request admin.DNSZoneRequest
 	c := &cobra.Command{
-		Use: "add NAME", Short: "Serve a domain, and print its delegation", Args: exactly("NAME"),
-		Long: "Add makes every node with dns.listen answer for a domain. Grange computes the records of all its services;\n" +
-			"enter the printed delegation at the registrar. If the domain has records today, import them first.",
+		Use: "add NAME", Short: "Add a zone and print its delegation", Args: exactly("NAME"),
+		Long: `Serve a zone from every node that has dns.listen set. The records for Grange's
+services are generated automatically. Enter the printed delegation at your
+registrar. If the domain is in use, import its existing records first.`,
 		Example: "  grange dns zone add example.org",
 	}
 	c.Flags().StringVar(&request.ServerDomain, "server-domain", "",
-		serverDomainHelp+"; default: that of the oldest zone, else this zone")
-	c.Flags().BoolVar(&request.DNSSEC, "dnssec", false, "sign the zone")
+		serverDomainHelp+" (default: that of the oldest zone, or this zone)")
+	c.Flags().BoolVar(&request.DNSSEC, "dnssec", false, "sign the zone with DNSSEC")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		request.Name = args[0]
 		return a.showDNSZone(client.AddDNSZone(ctx, request))
@@ -94,7 +95,7 @@ func writeDNSRecords(w io.Writer, heading string, records []admin.DNSRecord) {
 
 func (a *app) dnsZoneListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the zones", Args: exactly(),
+		Use: "list", Short: "List zones", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
 			zones, err := client.DNSZones(ctx)
 			if err != nil {
@@ -112,7 +113,7 @@ func (a *app) dnsZoneListCommand() *cobra.Command {
 
 func (a *app) dnsZoneCheckCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "check DOMAIN", Short: "Compare a zone's delegation at the registrar with what it should be",
+		Use: "check DOMAIN", Short: "Check a zone's delegation at the registrar",
 		Args: exactly("DOMAIN"),
 		RunE: a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 			d, err := client.CheckDNSDelegation(ctx, args[0])
@@ -148,12 +149,12 @@ func writeDelegation(w io.Writer, d *admin.DNSDelegation) {
 func (a *app) dnsZoneChangeCommand() *cobra.Command {
 	var change admin.DNSZoneChange
 	c := &cobra.Command{
-		Use: "change DOMAIN", Short: "Turn DNSSEC on or off, or rename the name servers", Args: exactly("DOMAIN"),
+		Use: "change DOMAIN", Short: "Enable or disable DNSSEC, or rename the name servers", Args: exactly("DOMAIN"),
 		Example: "  grange dns zone change example.org --dnssec\n  grange dns zone change example.org --dnssec=false",
 	}
-	dnssec := c.Flags().Bool("dnssec", false, "sign the zone; --dnssec=false destroys its key")
+	dnssec := c.Flags().Bool("dnssec", false, "sign the zone; --dnssec=false deletes its signing key")
 	c.Flags().StringVar(&change.ServerDomain, "server-domain", "", serverDomainHelp)
-	c.Flags().BoolVar(&change.Force, "force", false, "turn DNSSEC off although the parent zone may have the DS record")
+	c.Flags().BoolVar(&change.Force, "force", false, "disable DNSSEC even if the parent zone may still have a DS record")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		if c.Flags().Changed("dnssec") {
 			change.DNSSEC = dnssec
@@ -168,9 +169,9 @@ func (a *app) dnsZoneChangeCommand() *cobra.Command {
 
 func (a *app) dnsZoneRemoveCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use: "remove DOMAIN", Short: "Stop serving a domain, and delete its own records and keys", Args: exactly("DOMAIN"),
+		Use: "remove DOMAIN", Short: "Remove a zone with its custom records and keys", Args: exactly("DOMAIN"),
 	}
-	yes := c.Flags().Bool("yes", false, "remove it although it is delegated to the sites or has own records")
+	yes := c.Flags().Bool("yes", false, "remove the zone even if it is delegated to the cluster or has custom records")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		z, err := client.DNSZone(ctx, args[0])
 		if err != nil {
@@ -198,12 +199,13 @@ func (a *app) dnsZoneRemoveCommand() *cobra.Command {
 func (a *app) dnsSecondaryCommand() *cobra.Command {
 	var secondary admin.DNSSecondary
 	add := &cobra.Command{
-		Use: "add DOMAIN SERVER", Short: "Let a name server transfer a zone, and print its TSIG key",
-		Args:    exactly("DOMAIN", "SERVER"),
-		Long:    "Add makes SERVER one of the zone's name servers. Its key is shown only now, in the syntax of BIND.",
+		Use: "add DOMAIN SERVER", Short: "Add a secondary name server and print its TSIG key",
+		Args: exactly("DOMAIN", "SERVER"),
+		Long: `Add SERVER to the zone's name servers and allow it to transfer the zone. Its
+TSIG key is printed once, in BIND syntax.`,
 		Example: "  grange dns secondary add example.org ns2.example.net --notify 192.0.2.53",
 	}
-	add.Flags().StringArrayVar(&secondary.Notify, "notify", nil, "`IP`[:PORT] that is told of changes; may be repeated")
+	add.Flags().StringArrayVar(&secondary.Notify, "notify", nil, "send NOTIFY messages to `IP`[:PORT] (repeatable)")
 	add.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		secondary.Host = args[1]
 		key, err := client.AddDNSSecondary(ctx, args[0], secondary)
@@ -217,7 +219,8 @@ func (a *app) dnsSecondaryCommand() *cobra.Command {
 		})
 	})
 	remove := &cobra.Command{
-		Use: "remove DOMAIN SERVER", Short: "Remove a secondary and revoke its key", Args: exactly("DOMAIN", "SERVER"),
+		Use:   "remove DOMAIN SERVER",
+		Short: "Remove a secondary name server and revoke its key", Args: exactly("DOMAIN", "SERVER"),
 		RunE: a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 			if err := client.RemoveDNSSecondary(ctx, args[0], args[1]); err != nil {
 				return err
@@ -225,5 +228,5 @@ func (a *app) dnsSecondaryCommand() *cobra.Command {
 			return a.deleted("secondary", args[1])
 		}),
 	}
-	return group("secondary", "Manage outside name servers that copy a zone by AXFR", add, remove)
+	return group("secondary", "Manage secondary name servers (AXFR)", add, remove)
 }

@@ -15,17 +15,19 @@ import (
 )
 
 const exitHelp = `Exit codes:
-  0  done
-  1  failed
-  2  the command line is wrong
-  3  the thing does not exist
-  4  the name is taken, or the thing is still in use
-  5  no node answers, or it cannot answer now
-  6  the node refuses the admin token
-  7  the configuration or the data directory cannot be used
-  8  not all is well (status --check)
 
-With --json an error is JSON too, on standard error: code, message, exit_code and request_id.`
+    0  success
+    1  failure
+    2  invalid command line
+    3  not found
+    4  name already taken, or resource in use
+    5  node unreachable or temporarily unavailable
+    6  admin token rejected
+    7  invalid configuration or data directory
+    8  cluster not healthy (status --check)
+
+With --json, errors go to standard error as JSON with the fields code, message,
+exit_code and request_id.`
 
 // usageError is a command line that cannot be understood.
 type usageError struct{ err error }

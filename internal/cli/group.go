@@ -21,12 +21,12 @@ func (a *app) groupCommand() *cobra.Command {
 func (a *app) groupCreateCommand() *cobra.Command {
 	var n admin.NewPeopleGroup
 	c := &cobra.Command{
-		Use: "create NAME", Short: "Make a group of people", Args: exactly("NAME"),
+		Use: "create NAME", Short: "Create a group", Args: exactly("NAME"),
 	}
 	f := c.Flags()
-	f.StringVar(&n.Title, "title", "", "`NAME` as people write it, such as \"The choir\"")
-	f.StringVar(&n.Description, "description", "", "`TEXT` that says what it is for")
-	f.BoolVar(&n.Account, "account", false, "the group has buckets and sites of its own")
+	f.StringVar(&n.Title, "title", "", "display `NAME`, such as \"The choir\"")
+	f.StringVar(&n.Description, "description", "", "free-form `TEXT` that describes the group")
+	f.BoolVar(&n.Account, "account", false, "give the group an account, so that it can own buckets and sites")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		n.Name = args[0]
 		g, err := client.CreatePeopleGroup(ctx, n)
@@ -59,7 +59,7 @@ func (a *app) showGroup(g admin.PeopleGroup) error {
 
 func (a *app) groupListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the groups", Args: exactly(),
+		Use: "list", Short: "List groups", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			groups, err := c.PeopleGroups(ctx)
 			if err != nil {
@@ -77,7 +77,7 @@ func (a *app) groupListCommand() *cobra.Command {
 
 func (a *app) groupShowCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "show GROUP", Short: "Show a group with its members", Args: exactly("GROUP"),
+		Use: "show GROUP", Short: "Show a group and its members", Args: exactly("GROUP"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			g, err := c.PeopleGroup(ctx, args[0])
 			if err != nil {
@@ -91,7 +91,7 @@ func (a *app) groupShowCommand() *cobra.Command {
 func (a *app) groupAddCommand() *cobra.Command {
 	var m admin.PeopleMember
 	c := &cobra.Command{
-		Use: "add GROUP PERSON", Short: "Make a person a member of a group", Args: exactly("GROUP", "PERSON"),
+		Use: "add GROUP PERSON", Short: "Add a person to a group", Args: exactly("GROUP", "PERSON"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			if err := c.AddMember(ctx, args[0], args[1], m); err != nil {
 				return err
@@ -106,13 +106,13 @@ func (a *app) groupAddCommand() *cobra.Command {
 			return a.showGroup(g)
 		}),
 	}
-	c.Flags().BoolVar(&m.Manager, "manager", false, "she looks after the group: invites, and takes people out")
+	c.Flags().BoolVar(&m.Manager, "manager", false, "make the person a manager, who can invite and remove members")
 	return c
 }
 
 func (a *app) groupRemoveCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "remove GROUP PERSON", Short: "Take a person out of a group", Args: exactly("GROUP", "PERSON"),
+		Use: "remove GROUP PERSON", Short: "Remove a person from a group", Args: exactly("GROUP", "PERSON"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			if err := c.RemoveMember(ctx, args[0], args[1]); err != nil {
 				return err
@@ -129,7 +129,7 @@ func (a *app) groupRemoveCommand() *cobra.Command {
 
 func (a *app) groupDeleteCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "delete GROUP", Short: "Delete a group without members", Args: exactly("GROUP"),
+		Use: "delete GROUP", Short: "Delete an empty group", Args: exactly("GROUP"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			if err := c.DeletePeopleGroup(ctx, args[0]); err != nil {
 				return err

@@ -17,9 +17,9 @@ import (
 )
 
 func (a *app) inspectCommand() *cobra.Command {
-	c := group("inspect", "Look at what a node stored, while it is down",
+	c := group("inspect", "Inspect the data of a stopped node",
 		a.inspectKVCommand(), a.inspectRaftCommand(), a.inspectObjectCommand(), a.inspectBlockCommand())
-	c.PersistentFlags().StringVar(&a.dataDir, "data-dir", "", "data `DIR`ectory of the node")
+	c.PersistentFlags().StringVar(&a.dataDir, "data-dir", "", "inspect the data directory `DIR`")
 	return c
 }
 
@@ -41,10 +41,10 @@ func (a *app) offline(f func(o *node.Offline, args []string) error) func(*cobra.
 func (a *app) inspectKVCommand() *cobra.Command {
 	var limit int
 	c := &cobra.Command{
-		Use: "kv [PREFIX]", Short: "Count the metadata by keyspace, or show the rows under a prefix (in hexadecimal)",
+		Use: "kv [PREFIX]", Short: "Count metadata rows by keyspace, or dump those under a hexadecimal prefix",
 		Args: cobra.MaximumNArgs(1),
 	}
-	c.Flags().IntVar(&limit, "limit", 100, "show at most this `NUMBER` of rows")
+	c.Flags().IntVar(&limit, "limit", 100, "maximum `NUMBER` of rows")
 	c.RunE = a.offline(func(o *node.Offline, args []string) error {
 		if len(args) == 0 {
 			return a.inspectKeyspaces(o)
@@ -87,10 +87,10 @@ func (a *app) inspectRaftCommand() *cobra.Command {
 	var from uint64
 	var limit int
 	c := &cobra.Command{
-		Use: "raft [GROUP]", Short: "Show how the groups stand, or the log of one", Args: cobra.MaximumNArgs(1),
+		Use: "raft [GROUP]", Short: "Show the state of all Raft groups, or the log of one", Args: cobra.MaximumNArgs(1),
 	}
-	c.Flags().Uint64Var(&from, "from", 0, "begin at this log `INDEX`")
-	c.Flags().IntVar(&limit, "limit", 1000, "show at most this `NUMBER` of entries")
+	c.Flags().Uint64Var(&from, "from", 0, "start at this log `INDEX`")
+	c.Flags().IntVar(&limit, "limit", 1000, "maximum `NUMBER` of entries")
 	c.RunE = a.offline(func(o *node.Offline, args []string) error {
 		if len(args) == 0 {
 			return a.inspectGroups(o)
@@ -145,7 +145,7 @@ func (a *app) inspectLog(o *node.Offline, g id.Group, from uint64, limit int) er
 
 func (a *app) inspectObjectCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "object BUCKET KEY", Short: "Show the versions of an object, and where their content is",
+		Use: "object BUCKET KEY", Short: "Show an object's versions and their blocks",
 		Args: exactly("BUCKET", "KEY"),
 		RunE: a.offline(func(o *node.Offline, args []string) error {
 			versions, err := inspect.Object(o.Meta, args[0], args[1])
@@ -180,7 +180,7 @@ func writeVersion(w io.Writer, v inspect.Version) {
 
 func (a *app) inspectBlockCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "block [SEGMENT]", Short: "Check all segments of the node's blocks, or show what one segment file holds",
+		Use: "block [SEGMENT]", Short: "Verify all block segments, or list the content of one segment file",
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 1 {

@@ -13,7 +13,7 @@ import (
 )
 
 func (a *app) keyCommand() *cobra.Command {
-	return a.onNode(group("key", "Manage access keys",
+	return a.onNode(group("key", "Manage S3 access keys",
 		a.keyCreateCommand(), a.keyImportCommand(), a.keyListCommand(), a.keyShowCommand(), a.keyUpdateCommand(),
 		a.keyDeleteCommand()))
 }
@@ -27,17 +27,17 @@ type keyFlags struct {
 
 func (k *keyFlags) add(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVar(&k.Name, "name", "", "`NAME` for people")
+	f.StringVar(&k.Name, "name", "", "descriptive `NAME` of the key")
 	f.StringVar(&k.Account, "account", "",
-		"`ACCOUNT` that the key acts for; made if there is none (default: one of the key's name)")
-	f.StringVar(&k.User, "user", "", "`USER` of the account whose key it is; what it may do stands in the user's policies")
+		"`ACCOUNT` that owns the key; created if missing (default: the key's name)")
+	f.StringVar(&k.User, "user", "", "issue the key to this `USER` of the account, whose policies then apply")
 	f.BoolVar(&k.CreateBuckets, "create-buckets", true,
-		"let the key make buckets (a narrowed key, and a user's, may not by default)")
-	f.BoolVar(&k.Narrowed, "narrowed", false, "give the key no rights but those of --scope, and on buckets that it makes")
+		"allow creating buckets (off by default for narrowed keys and users' keys)")
+	f.BoolVar(&k.Narrowed, "narrowed", false, "restrict the key to its --scope and the buckets that it creates")
 	f.StringArrayVar(&k.scope, "scope", nil,
-		"narrow the key to a bucket: `BUCKET=RIGHTS`, rights of read,write,owner; may be repeated")
+		"restrict the key to `BUCKET=RIGHTS`, from read,write,owner (repeatable)")
 	f.StringVar(&k.expires, "expires", "",
-		"`WHEN` the key ends: a time like 2030-01-31T12:00:00Z, or a duration like 720h")
+		"expiry `TIME`, such as 2030-01-31T12:00:00Z, or a duration such as 720h")
 }
 
 // request is the key that the flags ask for.
@@ -61,7 +61,7 @@ func (k *keyFlags) request(c *cobra.Command) (admin.NewKey, error) {
 
 func (a *app) keyCreateCommand() *cobra.Command {
 	k := &keyFlags{}
-	c := &cobra.Command{Use: "create", Short: "Make a key; its secret is shown once", Args: exactly()}
+	c := &cobra.Command{Use: "create", Short: "Create an access key and print its secret", Args: exactly()}
 	k.add(c)
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
 		n, err := k.request(c)
@@ -81,14 +81,15 @@ func (a *app) keyImportCommand() *cobra.Command {
 	k := &keyFlags{}
 	var secretFile string
 	c := &cobra.Command{
-		Use: "import --id ID --secret SECRET", Short: "Take over a key that was made elsewhere", Args: exactly(),
-		Long: "Import enters a key of any format. The very same key again changes nothing.",
+		Use: "import --id ID --secret SECRET", Short: "Import an existing access key", Args: exactly(),
+		Long: `Import an access key from another system. Any key format is accepted. Importing
+the same key again changes nothing.`,
 	}
 	k.add(c)
-	c.Flags().StringVar(&k.ID, "id", "", "`ID` of the key")
+	c.Flags().StringVar(&k.ID, "id", "", "access key `ID`")
 	c.Flags().StringVar(&k.Secret, "secret", "",
-		"`SECRET` of the key; other users of this machine can see it while the command runs")
-	c.Flags().StringVar(&secretFile, "secret-file", "", "`FILE` with the secret, instead of --secret")
+		"`SECRET` of the key; visible to other users in the process list")
+	c.Flags().StringVar(&secretFile, "secret-file", "", "read the secret from `FILE`")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
 		n, err := k.request(c)
 		if err != nil {
@@ -116,7 +117,7 @@ func (a *app) keyImportCommand() *cobra.Command {
 func (a *app) keyListCommand() *cobra.Command {
 	var account string
 	c := &cobra.Command{
-		Use: "list", Short: "List the keys", Args: exactly(),
+		Use: "list", Short: "List access keys", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			keys, err := c.Keys(ctx, account)
 			if err != nil {
@@ -130,14 +131,14 @@ func (a *app) keyListCommand() *cobra.Command {
 			})
 		}),
 	}
-	c.Flags().StringVar(&account, "account", "", "only the keys of this `ACCOUNT`")
+	c.Flags().StringVar(&account, "account", "", "list only the keys of this `ACCOUNT`")
 	return c
 }
 
 func (a *app) keyShowCommand() *cobra.Command {
 	var secret bool
 	c := &cobra.Command{
-		Use: "show KEY", Short: "Show a key", Args: exactly("KEY"),
+		Use: "show KEY", Short: "Show an access key", Args: exactly("KEY"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			key, err := c.Key(ctx, args[0], secret)
 			if err != nil {
@@ -146,7 +147,7 @@ func (a *app) keyShowCommand() *cobra.Command {
 			return a.showKey(key)
 		}),
 	}
-	c.Flags().BoolVar(&secret, "secret", false, "show the secret too")
+	c.Flags().BoolVar(&secret, "secret", false, "include the secret")
 	return c
 }
 
@@ -156,16 +157,16 @@ func (a *app) keyUpdateCommand() *cobra.Command {
 		disable, createBuckets, narrowed, rotate bool
 		scope                                    []string
 	)
-	c := &cobra.Command{Use: "update KEY", Short: "Change a key", Args: exactly("KEY")}
+	c := &cobra.Command{Use: "update KEY", Short: "Update an access key or rotate its secret", Args: exactly("KEY")}
 	f := c.Flags()
-	f.StringVar(&name, "name", "", "`NAME` for people")
-	f.StringVar(&expires, "expires", "", "`WHEN` the key ends: a time, a duration from now, or never")
-	f.BoolVar(&disable, "disabled", false, "refuse the key, until --disabled=false")
-	f.BoolVar(&createBuckets, "create-buckets", false, "let the key make buckets")
+	f.StringVar(&name, "name", "", "descriptive `NAME` of the key")
+	f.StringVar(&expires, "expires", "", "expiry `TIME`, a duration from now, or \"never\"")
+	f.BoolVar(&disable, "disabled", false, "disable the key; --disabled=false enables it again")
+	f.BoolVar(&createBuckets, "create-buckets", false, "allow creating buckets")
 	f.BoolVar(&narrowed, "narrowed", false,
-		"only the buckets in its scope; --narrowed=false gives all of its account and drops the scope")
-	f.StringArrayVar(&scope, "scope", nil, "replace the scope: `BUCKET=RIGHTS`; may be repeated")
-	f.BoolVar(&rotate, "rotate-secret", false, "draw a new secret, which is shown once; the old one ends")
+		"restrict the key to its scope; --narrowed=false drops the scope and allows the whole account")
+	f.StringArrayVar(&scope, "scope", nil, "replace the scope with `BUCKET=RIGHTS` (repeatable)")
+	f.BoolVar(&rotate, "rotate-secret", false, "generate and print a new secret; the old one stops working")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		ch := admin.KeyChange{RotateSecret: rotate}
 		ifGiven(c, "name", &ch.Name, name)
@@ -204,7 +205,7 @@ func ifGiven[T any](c *cobra.Command, flag string, field **T, value T) {
 
 func (a *app) keyDeleteCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "delete KEY", Short: "Delete a key and what was granted to it", Args: exactly("KEY"),
+		Use: "delete KEY", Short: "Delete an access key and its grants", Args: exactly("KEY"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			if err := c.DeleteKey(ctx, args[0]); err != nil {
 				return err

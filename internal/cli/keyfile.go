@@ -21,23 +21,25 @@ import (
 const checkedSuffix = ".paper-checked"
 
 func (a *app) keyFileCommand() *cobra.Command {
-	c := group("keyfile", "Keep the encryption key file on paper, and type it back in",
+	c := group("keyfile", "Back up the encryption key file on paper and restore it",
 		&cobra.Command{
-			Use: "paper [FILE]", Short: "Print the paper copy of the key file", Args: optional("FILE"),
-			Long: "FILE is this node's encryption_key_file, unless you name one. The output is as secret as the file.",
+			Use: "paper [FILE]", Short: "Print a paper backup of the key file", Args: optional("FILE"),
+			Long: `Print a paper backup of the key file. FILE defaults to this node's
+encryption_key_file. Protect the output as you would the file.`,
 			RunE: func(_ *cobra.Command, args []string) error { return a.printPaper(args) },
 		},
 		&cobra.Command{
-			Use: "check [FILE]", Short: "Type the paper copy in, and compare it with the key file", Args: optional("FILE"),
+			Use: "check [FILE]", Short: "Verify a paper backup against the key file", Args: optional("FILE"),
 			RunE: func(_ *cobra.Command, args []string) error { return a.checkPaper(args) },
 		},
 		&cobra.Command{
-			Use: "restore FILE", Short: "Type the paper copy in, and write a key file from it", Args: exactly("FILE"),
-			Long: "Each line has a check of its own: at a terminal one with a typing error is asked for again. FILE must not " +
-				"exist.\nIt gets the owner of the data directory, or else of the directory that it is in.",
+			Use: "restore FILE", Short: "Recreate the key file from a paper backup", Args: exactly("FILE"),
+			Long: `Type in a paper backup and write the key file. Each line has a checksum; at a
+terminal, a mistyped line is requested again. FILE must not exist. It gets the
+same owner as the data directory, or else as its parent directory.`,
 			RunE: func(_ *cobra.Command, args []string) error { return a.restoreKeyFile(args[0]) },
 		})
-	c.PersistentFlags().StringVar(&a.dataDir, "data-dir", "", "data `DIR`ectory of the node on this machine")
+	c.PersistentFlags().StringVar(&a.dataDir, "data-dir", "", "take the file's owner from the data directory `DIR`")
 	return c
 }
 

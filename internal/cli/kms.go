@@ -14,27 +14,27 @@ import (
 )
 
 func (a *app) kmsCommand() *cobra.Command {
-	return a.onNode(group("kms", "Manage what objects are encrypted with",
-		group("key", "Manage keys by name, which clients ask for as for those of AWS KMS",
+	return a.onNode(group("kms", "Manage server-side encryption with KMS keys (SSE-KMS)",
+		group("key", "Manage KMS keys",
 			a.kmsCreateCommand(), a.kmsListCommand(), a.kmsShowCommand(),
-			a.kmsAccountCommand("grant", "Let an account write and read with a key", (*admin.Client).GrantKMSKey),
-			a.kmsAccountCommand("revoke", "Take a key from an account, which then reads nothing that it encrypted",
+			a.kmsAccountCommand("grant", "Allow an account to use a KMS key", (*admin.Client).GrantKMSKey),
+			a.kmsAccountCommand("revoke", "Revoke an account's access to a KMS key and the objects encrypted with it",
 				(*admin.Client).RevokeKMSKey),
-			a.kmsChangeCommand("rotate", "Encrypt with a new version from now on; the others still open what they encrypted",
+			a.kmsChangeCommand("rotate", "Rotate a KMS key; earlier versions still decrypt",
 				admin.KMSKeyChange{Rotate: true}),
-			a.kmsChangeCommand("disable", "Let a key neither encrypt nor decrypt until it is enabled",
+			a.kmsChangeCommand("disable", "Disable a KMS key for both encryption and decryption",
 				admin.KMSKeyChange{Disabled: new(true)}),
-			a.kmsChangeCommand("enable", "Let a disabled key work again", admin.KMSKeyChange{Disabled: new(false)}),
+			a.kmsChangeCommand("enable", "Enable a disabled KMS key", admin.KMSKeyChange{Disabled: new(false)}),
 			a.kmsDestroyCommand())))
 }
 
 func (a *app) kmsCreateCommand() *cobra.Command {
 	var n admin.NewKMSKey
 	c := &cobra.Command{
-		Use: "create NAME", Short: "Make a key by name", Args: exactly("NAME"),
-		Long: "Create draws a key, which the catalog keeps sealed under the first key of encryption_key_file. Only the " +
-			"accounts that it is given to\n" +
-			"can write and read with it. A name is given once, and stays taken when its key was destroyed.",
+		Use: "create NAME", Short: "Create a KMS key", Args: exactly("NAME"),
+		Long: `Generate a KMS key. The cluster stores it encrypted with the first key in
+encryption_key_file. Only accounts that are granted the key can read and write
+with it. A name cannot be reused, even after its key is destroyed.`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			n.Name = args[0]
 			k, err := c.CreateKMSKey(ctx, n)
@@ -44,13 +44,13 @@ func (a *app) kmsCreateCommand() *cobra.Command {
 			return a.showKMSKey(k)
 		}),
 	}
-	c.Flags().StringSliceVar(&n.Accounts, "account", nil, "`ACCOUNT` that may use the key, once for each")
+	c.Flags().StringSliceVar(&n.Accounts, "account", nil, "`ACCOUNT` that may use the key (repeatable)")
 	return c
 }
 
 func (a *app) kmsListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the keys, those that were destroyed included", Args: exactly(),
+		Use: "list", Short: "List KMS keys, including destroyed ones", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			keys, err := c.KMSKeys(ctx)
 			if err != nil {
@@ -68,7 +68,7 @@ func (a *app) kmsListCommand() *cobra.Command {
 
 func (a *app) kmsShowCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "show KMSKEY", Short: "Show a key, and which buckets have it as their default", Args: exactly("KMSKEY"),
+		Use: "show KMSKEY", Short: "Show a KMS key and the buckets that use it by default", Args: exactly("KMSKEY"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			k, err := c.KMSKey(ctx, args[0])
 			if err != nil {
@@ -110,14 +110,16 @@ func (a *app) kmsAccountCommand(
 func (a *app) kmsDestroyCommand() *cobra.Command {
 	var confirmed string
 	c := &cobra.Command{
-		Use: "destroy KMSKEY", Short: "Destroy a key, and with it for ever what it encrypted", Args: exactly("KMSKEY"),
-		Long: "Destroy makes whatever the key encrypted unreadable at once and for ever, for everybody: all versions of " +
-			"all objects, also those under\n" +
-			"an Object Lock, whose records stay. It asks for the name of the key. Backups that were made before have the key, " +
-			"until they are\n" +
-			"forgotten: see docs/operate/encryption.md.",
+		Use:   "destroy KMSKEY",
+		Short: "Destroy a KMS key, making its objects permanently unreadable", Args: exactly("KMSKEY"),
+		Long: `Destroy a KMS key. Every object version encrypted with it becomes unreadable
+immediately and permanently, including versions under Object Lock, whose
+metadata remains. You are asked to type the key's name.
+
+Earlier backups contain the key until they are removed; see
+docs/operate/encryption.md.`,
 	}
-	c.Flags().StringVar(&confirmed, "confirm", "", "`NAME` of the key once more, instead of being asked")
+	c.Flags().StringVar(&confirmed, "confirm", "", "confirm with the key's `NAME` instead of a prompt")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		k, err := client.KMSKey(ctx, args[0])
 		if err != nil {

@@ -16,14 +16,14 @@ import (
 )
 
 func (a *app) layoutCommand() *cobra.Command {
-	return a.onNode(group("layout", "Decide which node stores how much, and where it stands",
+	return a.onNode(group("layout", "Manage node zones, capacities and the replication factor",
 		a.layoutShowCommand(), a.layoutAssignCommand(), a.layoutCopiesCommand(), a.layoutApplyCommand(),
 		a.layoutRevertCommand(), a.layoutWhatIfCommand()))
 }
 
 func (a *app) layoutShowCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "show", Short: "Tell which node holds what, and what would change", Args: exactly(),
+		Use: "show", Short: "Show the layout and any staged changes", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			l, err := c.Layout(ctx)
 			if err != nil {
@@ -43,10 +43,10 @@ func (a *app) layoutShowCommand() *cobra.Command {
 
 func (a *app) layoutAssignCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use: "assign NODE", Short: "Stage a change of a node's place: what is not named stays", Args: exactly("NODE"),
-		Long: "Assign says what place a node is to have; nothing happens before \"grange layout apply\". NODE is its name, " +
-			"its id,\n" +
-			"or as much of the beginning as no other node has.",
+		Use: "assign NODE", Short: "Stage a change to a node's zone, capacity or role", Args: exactly("NODE"),
+		Long: `Stage a change to a node's zone, capacity or role. Values that you omit stay the
+same. Nothing changes until you run "grange layout apply". NODE is a name, an ID
+or a unique prefix.`,
 	}
 	options := assignFlags(c)
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
@@ -79,10 +79,10 @@ func (a *app) layoutAssignCommand() *cobra.Command {
 // assignFlags adds the flags of a place, and gives what reads them.
 func assignFlags(c *cobra.Command) func(node string) (admin.AssignOptions, error) {
 	f := c.Flags()
-	zone := f.String("zone", "", "`ZONE` where the node stands")
-	capacity := f.String("capacity", "", "`SIZE` that it offers for blocks, such as 2TB")
-	witness := f.Bool("witness", false, "it votes and keeps metadata, and stores no blocks")
-	gateway := f.Bool("gateway", false, "it neither stores blocks nor votes")
+	zone := f.String("zone", "", "`ZONE` (failure domain) of the node")
+	capacity := f.String("capacity", "", "`SIZE` of the storage that the node offers, such as 2TB")
+	witness := f.Bool("witness", false, "make the node a witness, which votes and stores metadata only")
+	gateway := f.Bool("gateway", false, "make the node a gateway, which stores no data and does not vote")
 	return func(node string) (admin.AssignOptions, error) {
 		o := admin.AssignOptions{Node: node}
 		if f.Changed("zone") {
@@ -109,11 +109,12 @@ func assignFlags(c *cobra.Command) func(node string) (admin.AssignOptions, error
 func (a *app) layoutApplyCommand() *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
-		Use: "apply", Short: "Make what is staged hold", Args: exactly(),
-		Long: "Apply shows what will change and asks. What was shown is applied, or nothing when it changed meanwhile.\n" +
-			"Machines that wait to join are listed too, and the confirmation, or --yes, accepts them.",
+		Use: "apply", Short: "Apply the staged layout changes", Args: exactly(),
+		Long: `Show the staged changes and ask for confirmation. If they change in the
+meantime, nothing is applied. Nodes that are waiting to join are listed too;
+confirming, or --yes, also accepts them into the cluster.`,
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
 		l, err := client.Layout(ctx)
 		if err != nil {
@@ -181,12 +182,13 @@ func (a *app) ask(question string) error {
 
 func (a *app) layoutCopiesCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "copies N", Short: "Stage how many copies of each block there are to be", Args: exactly("N"),
-		Long: "Copies stand in different zones. There are three of them, where there are zones enough, until this says " +
-			"something else. With two,\n" +
-			"three homes store half as much again, but what stands in two homes is lost when both of them are. Nothing " +
-			"changes before\n" +
-			"\"grange layout apply\". It can be changed at any time.",
+		Use: "copies N", Short: "Stage a change of the replication factor", Args: exactly("N"),
+		Long: `Stage a change of the cluster's replication factor. The default is 3, given
+enough zones; replicas are placed in different zones. With a factor of 2, three
+zones hold 50% more data, but losing two of them loses data.
+
+Nothing changes until you run "grange layout apply". You can change the factor
+at any time.`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			n, err := strconv.Atoi(args[0])
 			if err != nil {
@@ -203,10 +205,9 @@ func (a *app) layoutCopiesCommand() *cobra.Command {
 
 func (a *app) layoutRevertCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "revert", Short: "Drop what is staged", Args: exactly(),
-		Long: "Revert drops what is staged. A node that joined and has no place yet stays without one: it takes no part " +
-			"until it is\n" +
-			"assigned, or can be forgotten.",
+		Use: "revert", Short: "Discard the staged layout changes", Args: exactly(),
+		Long: `Discard the staged layout changes. A node that has joined but has no role yet
+stays idle until you assign or forget it.`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			if err := c.Revert(ctx); err != nil {
 				return err

@@ -14,7 +14,7 @@ import (
 )
 
 func (a *app) loginCommand() *cobra.Command {
-	return a.onNode(group("login", "Manage the other programs where members log in with their account here",
+	return a.onNode(group("login", "Manage OpenID Connect (OIDC) clients for single sign-on",
 		a.loginAddCommand(), a.loginListCommand(), a.loginShowCommand(), a.loginSecretCommand(), a.loginDeleteCommand()))
 }
 
@@ -25,22 +25,23 @@ func (a *app) loginAddCommand() *cobra.Command {
 		recipes = append(recipes, r.ID)
 	}
 	c := &cobra.Command{
-		Use: "add [URL]", Short: "Let a program log members in here (OpenID Connect)", Args: cobra.MaximumNArgs(1),
-		Long: "Add takes a recipe for a known program, and the address at which members open it. It prints what to write " +
-			"there.\nFor other programs say the address to which browsers return after the login, as their manual names it.",
+		Use: "add [URL]", Short: "Register an OIDC client", Args: cobra.MaximumNArgs(1),
+		Long: `Register an application as an OpenID Connect client. For a known application,
+give --recipe and its public URL; the command prints the settings to enter
+there. For any other, give the redirect URI from its documentation.`,
 		Example: "  grange login add --recipe nextcloud https://cloud.example.org\n" +
 			"  grange login add --name Wiki --redirect https://wiki.example.org/callback",
 	}
 	f := c.Flags()
-	f.StringVar(&n.Recipe, "recipe", "", "`PROGRAM`: "+strings.Join(recipes, ", "))
-	f.StringVar(&n.Name, "name", "", "`NAME` that people know the program by")
-	f.StringArrayVar(&n.RedirectURIs, "redirect", nil, "`URL` where browsers return after the login; may be repeated")
+	f.StringVar(&n.Recipe, "recipe", "", "preset for a known `APPLICATION`: "+strings.Join(recipes, ", "))
+	f.StringVar(&n.Name, "name", "", "display `NAME` of the application")
+	f.StringArrayVar(&n.RedirectURIs, "redirect", nil, "redirect `URI` (repeatable)")
 	f.StringArrayVar(&n.PostLogoutRedirectURIs, "after-logout", nil,
-		"`URL` where browsers return after the logout; may be repeated")
-	f.StringVar(&n.BackchannelLogoutURI, "backchannel-logout", "", "`URL` at which the program wants to hear of logouts")
-	f.StringArrayVar(&n.Groups, "group", nil, "`GROUP` whose members may log in; may be repeated (default: all members)")
-	f.BoolVar(&n.Public, "public", false, "the program runs in browsers or on phones, and can keep no secret")
-	f.BoolVar(&n.Consent, "consent", false, "ask people before the program learns who they are: for programs of others")
+		"post-logout redirect `URI` (repeatable)")
+	f.StringVar(&n.BackchannelLogoutURI, "backchannel-logout", "", "back-channel logout `URI`")
+	f.StringArrayVar(&n.Groups, "group", nil, "allow only members of this `GROUP` (repeatable; default: everyone)")
+	f.BoolVar(&n.Public, "public", false, "register a public client, such as a browser or mobile app, with no secret")
+	f.BoolVar(&n.Consent, "consent", false, "ask each person for consent; use this for third-party applications")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		if len(args) == 1 {
 			n.URL = args[0]
@@ -80,7 +81,7 @@ func (a *app) showLogin(l admin.LoginClient, err error) error {
 
 func (a *app) loginListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the programs", Args: exactly(),
+		Use: "list", Short: "List OIDC clients", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			all, err := c.LoginClients(ctx)
 			if err != nil {
@@ -98,7 +99,7 @@ func (a *app) loginListCommand() *cobra.Command {
 
 func (a *app) loginShowCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "show PROGRAM", Short: "Show a program, by name or client id", Args: exactly("PROGRAM"),
+		Use: "show PROGRAM", Short: "Show an OIDC client by name or client ID", Args: exactly("PROGRAM"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			l, err := c.LoginClient(ctx, args[0])
 			return errors.Join(err, a.showLogin(l, err))
@@ -108,7 +109,7 @@ func (a *app) loginShowCommand() *cobra.Command {
 
 func (a *app) loginSecretCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "secret PROGRAM", Short: "Draw another secret for a program; the old one holds no more",
+		Use: "secret PROGRAM", Short: "Rotate an OIDC client's secret",
 		Args: exactly("PROGRAM"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			l, err := c.RenewLoginClient(ctx, args[0])
@@ -119,7 +120,7 @@ func (a *app) loginSecretCommand() *cobra.Command {
 
 func (a *app) loginDeleteCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "delete PROGRAM", Short: "Let a program log nobody in any more", Args: exactly("PROGRAM"),
+		Use: "delete PROGRAM", Short: "Delete an OIDC client", Args: exactly("PROGRAM"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			if err := c.DeleteLoginClient(ctx, args[0]); err != nil {
 				return err

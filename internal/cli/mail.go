@@ -16,25 +16,26 @@ import (
 )
 
 func (a *app) mailCommand() *cobra.Command {
-	return a.onNode(group("mail", "Look after mail: domains, addresses, the queue",
-		group("domain", "Say for which domains the nodes take and send mail",
+	return a.onNode(group("mail", "Manage mail domains, addresses and the outbound queue",
+		group("domain", "Manage mail domains",
 			a.mailDomainAddCommand(), a.mailDomainListCommand(), a.mailExitCommand(), a.mailSTSCommand(),
 			a.mailRotateCommand(),
 			a.mailRemoveCommand("domain", "Remove a domain that has no addresses", (*admin.Client).RemoveMailDomain)),
-		group("address", "Give people and groups their addresses",
+		group("address", "Manage email addresses and aliases",
 			a.mailAddressAddCommand(), a.mailAddressListCommand(), a.mailAddressSetCommand(),
-			a.mailRemoveCommand("address", "Remove an address; nobody else will get it", (*admin.Client).RemoveMailAddress)),
+			a.mailRemoveCommand("address",
+				"Remove an address; it is never given to anyone else", (*admin.Client).RemoveMailAddress)),
 		a.mailCheckCommand(), a.mailQueueCommand(), a.mailTraceCommand(), a.mailLimitsCommand(),
-		a.mailSelectionCommand("retry", "Try queued mail now", "Trying", (*admin.Client).RetryMail),
-		a.mailSelectionCommand("drop", "Remove mail from the queue, without a notice", "Dropped", (*admin.Client).DropMail),
-		a.mailStopCommand("stop", "Keep a person's mail from leaving", true),
-		a.mailStopCommand("resume", "Let a person's mail leave again, with what she has queued", false),
+		a.mailSelectionCommand("retry", "Retry queued mail now", "Trying", (*admin.Client).RetryMail),
+		a.mailSelectionCommand("drop", "Delete queued mail without sending a bounce", "Dropped", (*admin.Client).DropMail),
+		a.mailStopCommand("stop", "Hold a person's outgoing mail in the queue", true),
+		a.mailStopCommand("resume", "Release a person's held mail and resume sending", false),
 	))
 }
 
 func mailOwnerFlags(c *cobra.Command, o *admin.MailOwner) {
-	c.Flags().StringVar(&o.Person, "person", "", "`NAME` of the person whose it is")
-	c.Flags().StringVar(&o.Group, "group", "", "`NAME` of the group whose it is")
+	c.Flags().StringVar(&o.Person, "person", "", "`PERSON` who owns it")
+	c.Flags().StringVar(&o.Group, "group", "", "`GROUP` that owns it")
 }
 
 func mailOwner(o admin.MailOwner) string {
@@ -72,8 +73,10 @@ func mailExit(e mta.Exit) string {
 func (a *app) mailDomainAddCommand() *cobra.Command {
 	var o admin.MailOwner
 	c := &cobra.Command{
-		Use: "add DOMAIN", Short: "Add a domain, and print the DNS records that it needs", Args: exactly("DOMAIN"),
-		Long: "The domain is the association's, unless you name a person or a group: they can then add addresses to it.",
+		Use: "add DOMAIN", Short: "Add a mail domain and print its DNS records", Args: exactly("DOMAIN"),
+		Long: `Add a mail domain and print the DNS records that it needs. The domain belongs to
+the association unless you name a person or group, who can then add addresses to
+it.`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			return a.showMailDomain(c.AddMailDomain(ctx, admin.NewMailDomain{Name: args[0], MailOwner: o}))
 		}),
@@ -84,7 +87,7 @@ func (a *app) mailDomainAddCommand() *cobra.Command {
 
 func (a *app) mailDomainListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the domains", Args: exactly(),
+		Use: "list", Short: "List mail domains", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			all, err := c.MailDomains(ctx)
 			if err != nil {
@@ -105,21 +108,28 @@ func (a *app) mailExitCommand() *cobra.Command {
 	var relay, user, passwordFile string
 	var reset bool
 	c := &cobra.Command{
-		Use: "exit DOMAIN", Short: "Say by which node, tunnel or relay the mail of a domain leaves", Args: exactly("DOMAIN"),
-		Long: "This replaces the whole exit. The default is the exit of the association's first domain. If that has none,\n" +
-			"every node sends directly.",
+		Use:   "exit DOMAIN",
+		Short: "Set a domain's outbound route: node, source address or smarthost", Args: exactly("DOMAIN"),
+		Long: `Set the route by which a domain's outgoing mail leaves: through certain nodes,
+from a source address such as a tunnel's, or through a smarthost (SMTP relay).
+The flags replace the whole route.
+
+By default a domain uses the route of the association's first domain. If that
+has none, every node delivers directly.`,
 		Example: "  grange mail domain exit example.org --node barn --source 10.8.0.2 --host out.example.org\n" +
 			"  grange mail domain exit example.org --relay smtps://relay.example.net --user barn --password-file -",
 	}
 	f := c.Flags()
-	f.StringSliceVar(&e.Nodes, "node", nil, "`NODE` that may send; may be repeated")
-	f.StringVar(&e.Source, "source", "", "`IP` address that the node sends from, such as that of a tunnel")
-	f.StringVar(&e.Host, "host", "", "`NAME` of the address that other servers see (default: mail.host)")
-	f.StringVar(&relay, "relay", "", "`URL` of a relay: smtps://HOST for port 465, smtp://HOST for 587, or with a port")
-	f.StringVar(&user, "user", "", "`NAME` to log in with at the relay")
-	f.StringVar(&passwordFile, "password-file", "", "`FILE` with the password at the relay, or \"-\"")
-	f.StringVar(&e.SPFInclude, "spf-include", "", "`DOMAIN` that the relay's provider names for SPF records")
-	f.BoolVar(&reset, "default", false, "go back to the default")
+	f.StringSliceVar(&e.Nodes, "node", nil, "`NODE` that may send (repeatable)")
+	f.StringVar(&e.Source, "source", "", "source `IP` address to send from, such as a tunnel's")
+	f.StringVar(&e.Host, "host", "", "`HOST` name of the address that other servers see (default: mail.host)")
+	f.StringVar(&relay, "relay", "",
+		"smarthost `URL`: smtps://HOST (port 465) or smtp://HOST (587), with an optional port")
+	f.StringVar(&user, "user", "", "user `NAME` at the smarthost")
+	f.StringVar(&passwordFile, "password-file", "", "read the smarthost password from `FILE` (\"-\" for standard input)")
+	f.StringVar(&e.SPFInclude, "spf-include", "",
+		"`DOMAIN` to include in the SPF record, as given by the smarthost's provider")
+	f.BoolVar(&reset, "default", false, "reset to the default route")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) (err error) {
 		if reset == (len(e.Nodes) > 0 || e.Host+relay != "") {
 			return usage("say either --default, or at least one of --node, --host and --relay")
@@ -142,7 +152,7 @@ func (a *app) mailExitCommand() *cobra.Command {
 
 func (a *app) mailSTSCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "mta-sts DOMAIN MODE", Short: "Ask other servers to insist on TLS: enforce, testing or none",
+		Use: "mta-sts DOMAIN MODE", Short: "Set a domain's MTA-STS mode: enforce, testing or none",
 		Args: exactly("DOMAIN", "MODE"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			return a.showMailDomain(c.ChangeMailDomain(ctx, args[0], admin.MailDomainChange{STS: mtasts.Mode(args[1])}))
@@ -152,7 +162,8 @@ func (a *app) mailSTSCommand() *cobra.Command {
 
 func (a *app) mailRotateCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "rotate-key DOMAIN", Short: "Draw the next DKIM key; it signs once DNS shows it", Args: exactly("DOMAIN"),
+		Use:   "rotate-key DOMAIN",
+		Short: "Rotate a domain's DKIM key; the new key signs once it is in DNS", Args: exactly("DOMAIN"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			return a.showMailDomain(c.ChangeMailDomain(ctx, args[0], admin.MailDomainChange{RotateKey: true}))
 		}),
@@ -174,8 +185,8 @@ func (a *app) mailRemoveCommand(
 }
 
 func mailAddressFlags(c *cobra.Command, s *admin.MailAddress) {
-	c.Flags().StringSliceVar(&s.Forward, "forward", nil, "`ADDRESS` that gets a copy; may be repeated")
-	c.Flags().BoolVar(&s.MembersOnly, "members-only", false, "only the members of the group may write to it")
+	c.Flags().StringSliceVar(&s.Forward, "forward", nil, "forward mail to `ADDRESS` (repeatable)")
+	c.Flags().BoolVar(&s.MembersOnly, "members-only", false, "accept mail only from members of the group")
 }
 
 func mailRecipients(s admin.MailAddress) string {
@@ -192,7 +203,7 @@ func mailRecipients(s admin.MailAddress) string {
 func (a *app) mailAddressAddCommand() *cobra.Command {
 	var s admin.MailAddress
 	c := &cobra.Command{
-		Use: "add ADDRESS", Short: "Add an address of a person or a group, or one that forwards", Args: exactly("ADDRESS"),
+		Use: "add ADDRESS", Short: "Add an address for a person or group, or a forwarding alias", Args: exactly("ADDRESS"),
 		Example: "  grange mail address add ada@example.org --person ada\n" +
 			"  grange mail address add board@example.org --group board\n" +
 			"  grange mail address add treasurer@example.org --forward ada@example.org",
@@ -212,7 +223,7 @@ func (a *app) mailAddressAddCommand() *cobra.Command {
 func (a *app) mailAddressSetCommand() *cobra.Command {
 	var s admin.MailAddress
 	c := &cobra.Command{
-		Use: "set ADDRESS", Short: "Change where an address forwards to, or who may write to it", Args: exactly("ADDRESS"),
+		Use: "set ADDRESS", Short: "Change an address's forwarding or allowed senders", Args: exactly("ADDRESS"),
 		Example: "  grange mail address set ada@example.org --forward ''",
 	}
 	mailAddressFlags(c, &s)
@@ -233,7 +244,7 @@ func (a *app) mailAddressSetCommand() *cobra.Command {
 
 func (a *app) mailAddressListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list [DOMAIN]", Short: "List the addresses", Args: optional("DOMAIN"),
+		Use: "list [DOMAIN]", Short: "List email addresses", Args: optional("DOMAIN"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			all, err := c.MailAddresses(ctx, cmp.Or(args...))
 			if err != nil {

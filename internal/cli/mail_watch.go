@@ -16,9 +16,11 @@ import (
 
 func (a *app) mailCheckCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "check [DOMAIN]", Short: "Check DNS records, ports and exits, and tell what to paste", Args: optional("DOMAIN"),
-		Long: "The node looks at MX, SPF, DKIM, DMARC, MTA-STS and SRV records. Without a domain it also tries port 25 of\n" +
-			"each home, and looks up the reverse names of the exits and the block lists. It fails if something is wrong.",
+		Use: "check [DOMAIN]", Short: "Check mail DNS records, ports and outbound routes", Args: optional("DOMAIN"),
+		Long: `Check the MX, SPF, DKIM, DMARC, MTA-STS and SRV records, and print those to add.
+Without DOMAIN, also probe port 25 of each zone, and check the outbound
+addresses for reverse DNS and blocklist entries. The command fails if it finds a
+problem.`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			all, err := c.CheckMail(ctx, cmp.Or(args...))
 			if err != nil {
@@ -70,7 +72,7 @@ func writeMailChecks(w io.Writer, all []admin.MailCheck, published *publishedZon
 func (a *app) mailQueueCommand() *cobra.Command {
 	var person string
 	c := &cobra.Command{
-		Use: "queue", Short: "List the mail that waits, and why", Args: exactly(),
+		Use: "queue", Short: "List queued mail and the reasons for the delay", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			q, err := c.MailQueue(ctx, person)
 			if err != nil {
@@ -79,7 +81,7 @@ func (a *app) mailQueueCommand() *cobra.Command {
 			return a.show(q, func(w io.Writer) { writeMailQueue(w, q) })
 		}),
 	}
-	c.Flags().StringVar(&person, "person", "", "only what the person of this `NAME` has written")
+	c.Flags().StringVar(&person, "person", "", "list only mail sent by this `PERSON`")
 	return c
 }
 
@@ -122,15 +124,16 @@ func (a *app) mailSelectionCommand(
 			return a.show(q, func(w io.Writer) { fmt.Fprintf(w, "%s %s.\n", did, counted(int64(q.Total), "message")) })
 		}),
 	}
-	c.Flags().StringVar(&person, "person", "", "all that the person of this `NAME` has written")
+	c.Flags().StringVar(&person, "person", "", "select all mail sent by this `PERSON`")
 	return c
 }
 
 func (a *app) mailTraceCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "trace [ID]", Short: "Tell what happened to a message, or to the latest ones", Args: optional("ID"),
-		Long: "The ID is in the server's answer, in the Received field and in each notice. The Message-ID works, too.\n" +
-			"Traces are kept for two weeks.",
+		Use: "trace [ID]", Short: "Show the delivery log of one message or of recent messages", Args: optional("ID"),
+		Long: `Show the delivery log of one message, or of the most recent ones. ID is the
+queue ID from the server's reply, the Received header or a bounce, or the
+Message-ID. Logs are kept for two weeks.`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			all, err := c.TraceMail(ctx, cmp.Or(args...))
 			if err != nil {
@@ -148,11 +151,11 @@ func (a *app) mailTraceCommand() *cobra.Command {
 
 func (a *app) mailLimitsCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use: "limits [PERSON]", Short: "Show or change to how many recipients at other servers people may write",
+		Use: "limits [PERSON]", Short: "Show or set rate limits for mail to external recipients",
 		Args: optional("PERSON"), Example: "  grange mail limits ada --per-hour 2000 --per-day 2000",
 	}
-	hourly := c.Flags().Int("per-hour", 0, "`NUMBER` of recipients in an hour; 0: the default")
-	daily := c.Flags().Int("per-day", 0, "`NUMBER` of recipients in a day; 0: the default")
+	hourly := c.Flags().Int("per-hour", 0, "maximum `NUMBER` of recipients per hour; 0 for the default")
+	daily := c.Flags().Int("per-day", 0, "maximum `NUMBER` of recipients per day; 0 for the default")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		var ch mta.LimitsChange
 		ifGiven(c, "per-hour", &ch.PerHour, *hourly)

@@ -13,7 +13,7 @@ import (
 )
 
 func (a *app) nodeCommand() *cobra.Command {
-	return a.onNode(group("node", "Invite nodes to the cluster, look at them and expel them",
+	return a.onNode(group("node", "Add, list, restart and remove cluster nodes",
 		a.nodeInviteCommand(), a.nodeAcceptCommand(), a.nodeListCommand(), a.nodeConnectCommand(),
 		a.nodeRenameCommand(), a.nodeRestartCommand(), a.nodeForgetCommand(), a.nodeBlockCommand()))
 }
@@ -21,16 +21,17 @@ func (a *app) nodeCommand() *cobra.Command {
 func (a *app) nodeInviteCommand() *cobra.Command {
 	var o admin.InviteOptions
 	c := &cobra.Command{
-		Use: "invite", Short: "Print a token with which one machine can ask to join the cluster", Args: exactly(),
-		Long: "Invite prints the token alone on standard output, and what to do with it on standard error. A token is of " +
-			"use once.\n" +
-			"The machine that uses it waits, and learns nothing of the cluster, until you accept it. With --accept it is a " +
-			"member at\n" +
-			"once, and so is whoever else gets hold of the token first: carry such a token yourself. With cluster.share_key " +
-			"a new\nmember is sent the encryption keys.",
+		Use: "invite", Short: "Create a single-use token for joining the cluster", Args: exactly(),
+		Long: `Print a single-use join token on standard output, and instructions on standard
+error. The node that uses it waits, and learns nothing about the cluster, until
+you accept it.
+
+With --accept, whoever uses the token first becomes a member immediately, so
+transfer it securely. If cluster.share_key is set, a new member receives the
+encryption keys.`,
 	}
-	c.Flags().DurationVar(&o.ValidFor, "valid-for", 24*time.Hour, "`DURATION` in which the token can be used")
-	c.Flags().BoolVar(&o.Accept, "accept", false, "accept whoever uses the token, without asking")
+	c.Flags().DurationVar(&o.ValidFor, "valid-for", 24*time.Hour, "`DURATION` for which the token is valid")
+	c.Flags().BoolVar(&o.Accept, "accept", false, "accept the node that uses the token without confirmation")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
 		i, err := client.Invite(ctx, o)
 		if err != nil {
@@ -54,11 +55,12 @@ func (a *app) nodeInviteCommand() *cobra.Command {
 
 func (a *app) nodeAcceptCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "accept NODE", Short: "Make a machine that asks to join a member of the cluster", Args: exactly("NODE"),
-		Long: "Accept is for a machine that you know: members read and write everything that is not encrypted by its " +
-			"owner. NODE is the\n" +
-			"id that the machine shows itself, in its log and at /health; compare it, since the name is only what it " +
-			"calls itself.",
+		Use: "accept NODE", Short: "Accept a node that is waiting to join", Args: exactly("NODE"),
+		Long: `Accept a node that is waiting to join. Accept only machines that you trust: a
+member can read and write all data that its owner has not encrypted.
+
+NODE is the ID that the machine shows in its log and at /health. Compare the ID,
+because a machine can claim any name.`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			m, err := c.Accept(ctx, args[0])
 			if err != nil {
@@ -75,12 +77,12 @@ func (a *app) nodeAcceptCommand() *cobra.Command {
 func (a *app) nodeBlockCommand() *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
-		Use: "block NODE", Short: "Shut out a machine that was stolen, at once and for ever", Args: exactly("NODE"),
-		Long: "Block is for a machine in strange hands. Nobody in the cluster listens to it any more, whatever it holds or " +
-			"votes for. It\n" +
-			"counts as lost, and cannot come back: the machine could, with an empty data directory and a new token.",
+		Use: "block NODE", Short: "Permanently block a stolen or compromised node", Args: exactly("NODE"),
+		Long: `Block a stolen or compromised node immediately and permanently. All nodes reject
+it, whatever data or votes it holds, and treat it as lost. The machine can
+rejoin only with an empty data directory and a new token.`,
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		if !yes {
 			if !a.terminal {
@@ -113,7 +115,7 @@ func (a *app) nodeBlockCommand() *cobra.Command {
 
 func (a *app) nodeListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the nodes of the cluster", Args: exactly(),
+		Use: "list", Short: "List cluster nodes", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			l, err := c.Machines(ctx)
 			if err != nil {
@@ -132,11 +134,13 @@ func (a *app) nodeListCommand() *cobra.Command {
 
 func (a *app) nodeConnectCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "connect ADDRESS", Short: "Tell this node that another member is at an address", Args: exactly("ADDRESS"),
-		Long: "Connect is for nodes that lost each other because all of them moved. ADDRESS is a host, or host:port\n" +
-			"where it is not port 3901. Once two know each other they tell each other of the rest, so one command\n" +
-			"for each node that is alone is enough. It is remembered, and works while the cluster cannot decide. Who\n" +
-			"answers there has to prove that it is a member.",
+		Use: "connect ADDRESS", Short: "Give this node the address of another member", Args: exactly("ADDRESS"),
+		Long: `Reconnect nodes that lost each other because all their addresses changed.
+ADDRESS is HOST or HOST:PORT (default port 3901). Connected nodes exchange the
+addresses of the others, so run this once for each isolated node.
+
+The address is remembered, and the command works without a quorum. The peer must
+authenticate as a cluster member.`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			found, err := c.Connect(ctx, args[0])
 			if err != nil {
@@ -155,10 +159,10 @@ func (a *app) nodeConnectCommand() *cobra.Command {
 
 func (a *app) nodeRenameCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "rename NODE NAME", Short: "Give a node another name", Args: exactly("NODE", "NAME"),
-		Long: "Rename changes what a node is called, here and in logs; its id stays. NAME has 1 to 32 lower-case letters, " +
-			"digits, dots\n" +
-			"and hyphens. No two nodes have the same; that of one that was forgotten can be given again.",
+		Use: "rename NODE NAME", Short: "Rename a node", Args: exactly("NODE", "NAME"),
+		Long: `Rename a node; its ID stays the same. NAME has 1 to 32 lower-case letters,
+digits, dots and hyphens, and must be unique. The name of a forgotten node can
+be reused.`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			n, err := c.Rename(ctx, args[0], args[1])
 			if err != nil {
@@ -171,12 +175,10 @@ func (a *app) nodeRenameCommand() *cobra.Command {
 
 func (a *app) nodeForgetCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "forget NODE", Short: "Expel a node that holds nothing, or refuse one that waits", Args: exactly("NODE"),
-		Long: "Forget takes a node off the list of members: its key is not listened to from then on. NODE is its name, its " +
-			"id, or as\n" +
-			"much of the beginning as no other node has. A node that votes or has a place in the layout stays: a machine " +
-			"that was\n" +
-			"stolen is for \"grange node block\".",
+		Use: "forget NODE", Short: "Remove an empty node, or reject one that is waiting to join", Args: exactly("NODE"),
+		Long: `Remove a node from the cluster and stop accepting its key. NODE is a name, an ID
+or a unique prefix. A node that still votes or has a role in the layout cannot
+be removed. For a stolen machine, use "grange node block".`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			if err := c.Forget(ctx, args[0]); err != nil {
 				return err

@@ -21,9 +21,10 @@ const (
 
 func (a *app) nodeRestartCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "restart [NODE]", Short: "Restart a node, and wait until it serves again", Args: optional("NODE"),
-		Long: "Without NODE it is the node that is asked. A node that could not start with its settings refuses. Clients " +
-			"wait for a moment\nand are not refused.",
+		Use: "restart [NODE]", Short: "Restart a node and wait until it is serving", Args: optional("NODE"),
+		Long: `Restart NODE, or the node that receives this command. A node refuses if it could
+not start with its current settings. Clients see a short delay, not refused
+connections.`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			all, err := c.ClusterConfig(ctx)
 			if err != nil {

@@ -30,7 +30,7 @@ var (
 
 func (a *app) layoutWhatIfCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "what-if", Short: "Tell what the loss of each zone and each node would mean now", Args: exactly(),
+		Use: "what-if", Short: "Show the effect of losing each zone or node", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			all, err := c.WhatIf(ctx)
 			if err != nil {
@@ -61,9 +61,11 @@ func (a *app) bucketSettingCommand() *cobra.Command {
 	var file string
 	var remove bool
 	c := &cobra.Command{
-		Use: "setting BUCKET SETTING", Short: "Show or change the policy, lifecycle or another setting of a bucket",
-		Long: fmt.Sprintf("Setting reads and writes the documents of S3 without an access key: JSON for the policy, else "+
-			"XML.\nSETTING is one of %v.", admin.Settings),
+		Use: "setting BUCKET SETTING", Short: "Show or set a bucket's policy, lifecycle or other configuration",
+		Long: fmt.Sprintf(`Show or set a bucket's S3 configuration without an access key. The policy is
+JSON; the other documents are XML.
+
+SETTING is one of %v.`, admin.Settings),
 		Args: exactly("BUCKET", "SETTING"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) (err error) {
 			bucket, name := args[0], admin.Setting(args[1])
@@ -88,8 +90,8 @@ func (a *app) bucketSettingCommand() *cobra.Command {
 			return a.show(s, func(w io.Writer) { fmt.Fprintln(w, s.Document) })
 		}),
 	}
-	c.Flags().StringVar(&file, "set", "", "`FILE` with the new document")
-	c.Flags().BoolVar(&remove, "remove", false, "remove the setting")
+	c.Flags().StringVar(&file, "set", "", "replace the configuration with the document in `FILE`")
+	c.Flags().BoolVar(&remove, "remove", false, "delete the configuration")
 	c.MarkFlagsMutuallyExclusive("set", "remove")
 	return c
 }

@@ -16,12 +16,12 @@ import (
 )
 
 func (a *app) personCommand() *cobra.Command {
-	return a.onNode(group("person", "Manage the members of the association",
+	return a.onNode(group("person", "Manage people and their logins",
 		a.personCreateCommand(), a.personInviteCommand(), a.personListCommand(), a.personShowCommand(),
 		a.personUpdateCommand(), a.personRecoverCommand(),
-		a.personStateCommand("suspend", "Keep a person from everything, on all nodes at once", "suspended"),
-		a.personStateCommand("reinstate", "Let a person in again who was suspended or has left", "active"),
-		a.personStateCommand("close", "End everything that a person has open; her things are kept for a time", "leaving"),
+		a.personStateCommand("suspend", "Suspend a person on all nodes immediately", "suspended"),
+		a.personStateCommand("reinstate", "Reinstate a suspended or closed person", "active"),
+		a.personStateCommand("close", "Close a person's account; the data is kept for the retention period", "leaving"),
 		a.personEraseCommand(), a.personExportCommand(), a.personInvitationsCommand(), a.personRequestsCommand(),
 		a.personRulesCommand(), a.personGrantsCommand()))
 }
@@ -31,20 +31,21 @@ func (a *app) personCreateCommand() *cobra.Command {
 	var passwordFile, quota string
 	c := &cobra.Command{
 		Use:   "create NAME",
-		Short: "Make a person",
+		Short: "Create a person",
 		Args:  exactly("NAME"),
-		Long: "Create makes a person at once. With --password-file she logs in with that password; without it, send her " +
-			"the link that is\nshown, where she chooses one. To let somebody choose her own name, use \"grange person invite\".",
+		Long: `Create a person. With --password-file, set the first password. Otherwise send
+the printed link, where the person chooses one. To let people choose their own
+user name, use "grange person invite".`,
 	}
 	f := c.Flags()
-	f.StringVar(&n.Title, "title", "", "`NAME` as people write it, such as \"Ada Lovelace\"")
-	f.StringVar(&n.Email, "email", "", "her mail `ADDRESS`")
-	f.StringVar(&n.Language, "language", "", "`LANGUAGE` of the pages for her, such as fr")
-	f.StringArrayVar(&n.Groups, "group", nil, "`GROUP` that she belongs to; may be repeated")
-	f.StringVar(&quota, "quota", "", "how much she may store, such as 50GB (default: no limit)")
-	f.StringVar(&n.Account, "account", "", "`ACCOUNT` that is there already, and is to be hers")
-	f.StringVar(&passwordFile, "password-file", "", "`FILE` with her first password, - for standard input")
-	f.BoolVar(&n.Administrator, "administrator", false, "she looks after the cluster and all people")
+	f.StringVar(&n.Title, "title", "", "display `NAME`, such as \"Ada Lovelace\"")
+	f.StringVar(&n.Email, "email", "", "email `ADDRESS`")
+	f.StringVar(&n.Language, "language", "", "console `LANGUAGE`, such as fr")
+	f.StringArrayVar(&n.Groups, "group", nil, "add the person to `GROUP` (repeatable)")
+	f.StringVar(&quota, "quota", "", "storage quota, a `SIZE` such as 50GB (default: unlimited)")
+	f.StringVar(&n.Account, "account", "", "give the person this existing `ACCOUNT`")
+	f.StringVar(&passwordFile, "password-file", "", "read the first password from `FILE` (\"-\" for standard input)")
+	f.BoolVar(&n.Administrator, "administrator", false, "make the person an administrator")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		n.Name = args[0]
 		var err error
@@ -149,18 +150,18 @@ func (a *app) personInviteCommand() *cobra.Command {
 	var n admin.NewPersonInvitation
 	var quota string
 	c := &cobra.Command{
-		Use: "invite", Short: "Make a link by which somebody new becomes a member", Args: exactly(),
+		Use: "invite", Short: "Create an invitation link", Args: exactly(),
 	}
 	f := c.Flags()
-	f.StringVar(&n.Note, "note", "", "`TEXT` that reminds you whom it is for")
-	f.StringArrayVar(&n.Groups, "group", nil, "`GROUP` that the new member belongs to; may be repeated")
+	f.StringVar(&n.Note, "note", "", "`TEXT` to remind you who the invitation is for")
+	f.StringArrayVar(&n.Groups, "group", nil, "add the new member to `GROUP` (repeatable)")
 	f.StringVar(
 		&quota,
 		"quota",
 		"",
-		"how much the new member may store, such as 50GB, or 0 for no limit (default: as the rules say)",
+		"storage quota, a `SIZE` such as 50GB; 0 for unlimited (default: see \"person rules\")",
 	)
-	f.IntVar(&n.Days, "days", 0, "`DAYS` for which the link holds (default 14)")
+	f.IntVar(&n.Days, "days", 0, "`DAYS` for which the link is valid (default 14)")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
 		if quota != "" {
 			bytes, err := parseQuota(quota)
@@ -181,7 +182,7 @@ func (a *app) personInviteCommand() *cobra.Command {
 func (a *app) personListCommand() *cobra.Command {
 	var prefix string
 	c := &cobra.Command{
-		Use: "list", Short: "List the members", Args: exactly(),
+		Use: "list", Short: "List people", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			people, err := c.People(ctx, prefix)
 			if err != nil {
@@ -195,7 +196,7 @@ func (a *app) personListCommand() *cobra.Command {
 			})
 		}),
 	}
-	c.Flags().StringVar(&prefix, "prefix", "", "only those whose names begin with `TEXT`")
+	c.Flags().StringVar(&prefix, "prefix", "", "list only names that start with `PREFIX`")
 	return c
 }
 
@@ -212,19 +213,22 @@ func (a *app) personShowCommand() *cobra.Command {
 func (a *app) personUpdateCommand() *cobra.Command {
 	var name, title, email, language string
 	var administrator, confirm bool
-	c := &cobra.Command{Use: "update PERSON", Short: "Change how a person is called and reached", Args: exactly("PERSON")}
+	c := &cobra.Command{
+		Use:   "update PERSON",
+		Short: "Update a person's name, email address, language or role", Args: exactly("PERSON"),
+	}
 	f := c.Flags()
-	f.StringVar(&name, "name", "", "another `NAME` to log in with; the old one stays hers")
-	f.StringVar(&title, "title", "", "`NAME` as people write it")
-	f.StringVar(&email, "email", "", "her mail `ADDRESS`")
-	f.StringVar(&language, "language", "", "`LANGUAGE` of the pages for her, such as fr")
+	f.StringVar(&name, "name", "", "new user `NAME`; the old one stays reserved")
+	f.StringVar(&title, "title", "", "display `NAME`")
+	f.StringVar(&email, "email", "", "email `ADDRESS`")
+	f.StringVar(&language, "language", "", "console `LANGUAGE`, such as fr")
 	f.BoolVar(
 		&administrator,
 		"administrator",
 		false,
-		"she looks after the cluster and all people, or not any more (=false)",
+		"make the person an administrator; --administrator=false revokes the role",
 	)
-	f.BoolVar(&confirm, "confirm", false, "confirm somebody whom a member invited, so that she can invite others")
+	f.BoolVar(&confirm, "confirm", false, "confirm a person invited by a member, who can then invite others")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		ch := admin.PersonChange{Confirm: confirm}
 		for flag, to := range map[string]struct {
@@ -257,14 +261,17 @@ func (a *app) personRecoverCommand() *cobra.Command {
 	var keyFile string
 	c := &cobra.Command{
 		Use:   "recover PERSON",
-		Short: "Make a link by which somebody gets in again",
+		Short: "Create a password reset link",
 		Args:  exactly("PERSON"),
-		Long: "Recover makes a link where a person chooses a new password. Her old password, passkeys and second factor " +
-			"hold no more\nthen, and she is logged out everywhere. What only she can read opens again by her recovery " +
-			"code, or by the recovery key\nof the association, if you give it with --recovery-key-file.",
+		Long: `Create a link at which a person sets a new password. The reset removes the old
+password, passkeys and two-factor authentication (2FA), and ends all sessions.
+
+Private mail and calendars stay encrypted until they are unlocked with the
+person's recovery code or old password, or with the association's recovery key
+given in --recovery-key-file.`,
 	}
 	c.Flags().StringVar(&keyFile, "recovery-key-file", "",
-		"`FILE` with the recovery key of the association, - for standard input")
+		"read the association's recovery key from `FILE` (\"-\" for standard input)")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		var o admin.RecoverPerson
 		if keyFile != "" {
@@ -299,12 +306,13 @@ func (a *app) personEraseCommand() *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use:   "erase PERSON",
-		Short: "Erase somebody who has left, with all that is hers",
+		Short: "Permanently delete a closed person's data",
 		Args:  exactly("PERSON"),
-		Long: "Erase does at once what otherwise happens when the time of the rules is over: her key, her buckets and " +
-			"sites are deleted\nfor good. It is for people who were closed before.",
+		Long: `Permanently delete a closed person's key, buckets and sites now, instead of at
+the end of the retention period. Close the account first with "grange person
+close".`,
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "do it: nothing of it comes back")
+	c.Flags().BoolVar(&yes, "yes", false, "confirm; the data cannot be recovered")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		if !yes {
 			return usage("all that %s has is deleted for good: say --yes if that is meant", args[0])
@@ -320,7 +328,7 @@ func (a *app) personEraseCommand() *cobra.Command {
 func (a *app) personExportCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "export PERSON FILE",
-		Short: "Write everything about a person into a ZIP file",
+		Short: "Export a person's data as a ZIP file",
 		Args:  exactly("PERSON", "FILE"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			f, err := os.OpenFile(args[1], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
@@ -338,7 +346,7 @@ func (a *app) personExportCommand() *cobra.Command {
 func (a *app) personInvitationsCommand() *cobra.Command {
 	var revoke string
 	c := &cobra.Command{
-		Use: "invitations", Short: "List the invitations, or end one", Args: exactly(),
+		Use: "invitations", Short: "List or revoke invitations", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			if revoke != "" {
 				if err := c.RevokePersonInvitation(ctx, revoke); err != nil {
@@ -358,7 +366,7 @@ func (a *app) personInvitationsCommand() *cobra.Command {
 			})
 		}),
 	}
-	c.Flags().StringVar(&revoke, "revoke", "", "end the invitation with this `ID`")
+	c.Flags().StringVar(&revoke, "revoke", "", "revoke the invitation with this `ID`")
 	return c
 }
 
@@ -367,13 +375,13 @@ func (a *app) personRulesCommand() *cobra.Command {
 	var quota string
 	var requests bool
 	c := &cobra.Command{
-		Use: "rules", Short: "Show or change what the association has agreed on about its members", Args: exactly(),
+		Use: "rules", Short: "Show or set the rules for invitations, quotas and retention", Args: exactly(),
 	}
 	f := c.Flags()
-	f.IntVar(&invitations, "invitations", 0, "`NUMBER` of open invitations that a member may have")
-	f.StringVar(&quota, "quota", "", "how much a new member may store, such as 50GB, or 0 for no limit")
-	f.IntVar(&days, "keep-days", 0, "`DAYS` for which the things of somebody who left are kept")
-	f.BoolVar(&requests, "requests", false, "strangers can ask to become members, or not any more (=false)")
+	f.IntVar(&invitations, "invitations", 0, "maximum `NUMBER` of open invitations per member")
+	f.StringVar(&quota, "quota", "", "quota of new members, a `SIZE` such as 50GB; 0 for unlimited")
+	f.IntVar(&days, "keep-days", 0, "`DAYS` to keep the data of a closed account")
+	f.BoolVar(&requests, "requests", false, "allow the public to request an account; --requests=false disables it")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
 		var ch admin.PeopleRules
 		if f.Changed("invitations") {
@@ -418,7 +426,7 @@ func (a *app) journalCommand() *cobra.Command {
 	var person string
 	var limit int
 	c := &cobra.Command{
-		Use: "journal", Short: "Show who gave which rights to whom", Args: exactly(),
+		Use: "journal", Short: "Show the audit log", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			j, err := c.Journal(ctx, person, limit)
 			if err != nil {
@@ -440,20 +448,24 @@ func (a *app) journalCommand() *cobra.Command {
 			})
 		}),
 	}
-	c.Flags().StringVar(&person, "person", "", "only what is about this `PERSON`, or was done by her")
-	c.Flags().IntVar(&limit, "max", 50, "show at most so many entries")
+	c.Flags().StringVar(&person, "person", "", "show only entries by or about this `PERSON`")
+	c.Flags().IntVar(&limit, "max", 50, "maximum `NUMBER` of entries")
 	return a.onNode(c)
 }
 
 func (a *app) recoveryKeyCommand() *cobra.Command {
-	return a.onNode(group("recovery-key", "Manage the key on paper that opens what members lost the way to",
+	return a.onNode(group("recovery-key", "Manage the association's offline recovery key",
 		&cobra.Command{
 			Use:   "create",
-			Short: "Draw the recovery key of the association, and print it once",
+			Short: "Generate the association's recovery key and print it once",
 			Args:  exactly(),
-			Long: "Create draws a key whose private half is on no machine: print it, and keep it where two people have to " +
-				"agree to use it.\nEach member is asked in the console whether it may open what is sealed to her, and " +
-				"is shown each use.\nAn earlier key still opens the data of those who allowed it, until they answer.",
+			Long: `Generate a recovery key that can unlock the private data of members who have
+lost their credentials. No node stores the private key: print it, and keep it
+where two people must agree to use it.
+
+The console asks each member for consent and shows them every use. An earlier
+key still unlocks the data of members who consented to it, until they answer for
+the new one.`,
 			RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 				k, err := c.CreateRecoveryKey(ctx)
 				if err != nil {

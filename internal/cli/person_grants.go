@@ -18,14 +18,15 @@ func (a *app) personGrantsCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "grants PERSON", Short: "List or revoke a person's links, forwards, keys and tokens",
 		Args: exactly("PERSON"),
-		Long: "Grants lists what a person has issued that gives access while she is away. A grant is paused while she " +
-			"lacks the rights\nfor it, and works again if she gets them back, unless it is revoked.",
+		Long: `List the long-lived access that a person has issued: links, mail forwards, keys
+and tokens. A grant is paused while its issuer lacks the permissions for it. It
+resumes if they are restored, unless it has been revoked.`,
 	}
 	f := c.Flags()
-	f.StringArrayVar(&choice.IDs, "revoke", nil, "revoke the grant with this `ID`; may be repeated")
-	f.BoolVar(&choice.Lapsed, "revoke-paused", false, "revoke all grants that are paused")
-	f.BoolVar(&choice.All, "revoke-all", false, "revoke all her grants")
-	f.StringVar(&adopt, "adopt", "", "keep the forward with this `ID` working without her rights")
+	f.StringArrayVar(&choice.IDs, "revoke", nil, "revoke the grant with this `ID` (repeatable)")
+	f.BoolVar(&choice.Lapsed, "revoke-paused", false, "revoke all paused grants")
+	f.BoolVar(&choice.All, "revoke-all", false, "revoke all of the person's grants")
+	f.StringVar(&adopt, "adopt", "", "keep the mail forward with this `ID` working independently of its issuer")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		if adopt != "" {
 			if err := client.AdoptPersonGrant(ctx, args[0], adopt); err != nil {

@@ -14,12 +14,13 @@ import (
 func (a *app) personRequestsCommand() *cobra.Command {
 	var approve, dismiss string
 	c := &cobra.Command{
-		Use: "requests", Short: "List who asks to become a member, or answer somebody", Args: exactly(),
-		Long: "Requests lists what strangers wrote on the page /join, if \"grange person rules --requests\" lets them. " +
-			"Whoever is\napproved gets a link, which you send.",
+		Use: "requests", Short: "List, approve or dismiss account requests", Args: exactly(),
+		Long: `List the requests submitted on the console's /join page, which is enabled with
+"grange person rules --requests". Approving a request prints an invitation link
+for you to send.`,
 	}
-	c.Flags().StringVar(&approve, "approve", "", "make an invitation for the request with this `ID`")
-	c.Flags().StringVar(&dismiss, "dismiss", "", "forget the request with this `ID`")
+	c.Flags().StringVar(&approve, "approve", "", "create an invitation for the request with this `ID`")
+	c.Flags().StringVar(&dismiss, "dismiss", "", "delete the request with this `ID`")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
 		switch {
 		case approve != "" && dismiss != "":

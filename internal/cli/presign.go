@@ -21,19 +21,20 @@ func (a *app) presignCommand() *cobra.Command {
 	var endpoint, region, method string
 	var expires time.Duration
 	c := &cobra.Command{
-		Use: "presign BUCKET[/KEY]", Short: "Make a link to an object, or to a bucket's listing, that works in a browser",
+		Use: "presign BUCKET[/KEY]", Short: "Create a presigned URL for an object or a bucket listing",
 		Args: exactly("BUCKET[/KEY]"),
-		Long: "Presign makes a link that holds for a while without a key: whoever has it can read the object, or with\n" +
-			"--method PUT write it. It is signed with the key of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or\n" +
-			"GRANGE_ACCESS_KEY and GRANGE_SECRET_KEY. Nothing is asked of the store.",
+		Long: `Create a temporary URL that lets anyone read an object, or write it with
+--method PUT. It is signed locally with AWS_ACCESS_KEY_ID and
+AWS_SECRET_ACCESS_KEY, or GRANGE_ACCESS_KEY and GRANGE_SECRET_KEY. No request is
+sent to the server.`,
 	}
 	f := c.Flags()
 	f.StringVar(&endpoint, "endpoint", cmp.Or(a.getenv("AWS_ENDPOINT_URL_S3"), a.getenv("AWS_ENDPOINT_URL"),
-		"http://127.0.0.1:3900"), "`URL` of the store (or AWS_ENDPOINT_URL)")
+		"http://127.0.0.1:3900"), "S3 endpoint `URL` (or AWS_ENDPOINT_URL)")
 	f.StringVar(&region, "region", cmp.Or(a.getenv("AWS_REGION"), a.getenv("AWS_DEFAULT_REGION"), "grange"),
-		"`REGION` to sign for (or AWS_REGION)")
-	f.StringVar(&method, "method", "GET", "what the link does: GET, HEAD, PUT or DELETE")
-	f.DurationVar(&expires, "expires", time.Hour, "how long the link holds, at most 168h")
+		"signing `REGION` (or AWS_REGION)")
+	f.StringVar(&method, "method", "GET", "HTTP `METHOD`: GET, HEAD, PUT or DELETE")
+	f.DurationVar(&expires, "expires", time.Hour, "`DURATION` for which the URL is valid, at most 168h")
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		s := &s3sign.Signer{
 			AccessKey: cmp.Or(a.getenv("AWS_ACCESS_KEY_ID"), a.getenv("GRANGE_ACCESS_KEY")),

@@ -14,11 +14,12 @@ import (
 func (a *app) reachCommand() *cobra.Command {
 	var cached bool
 	c := a.onNode(&cobra.Command{
-		Use: "reach", Short: "Probe each node's public addresses and ports from the other zones", Args: exactly(),
-		Long: "Reach has every port probed from the other zones, and shows the result with the addresses that DNS should " +
-			"give.\nThe nodes do the same all the time; docs/operate/reachability.md tells how.",
+		Use: "reach", Short: "Check that each node's public ports are reachable", Args: exactly(),
+		Long: `Probe each node's public addresses and ports from the other zones, and show the
+results with the addresses that DNS should return. Nodes also run these probes
+continuously; see docs/operate/reachability.md.`,
 	})
-	c.Flags().BoolVar(&cached, "cached", false, "show the last result without probing")
+	c.Flags().BoolVar(&cached, "cached", false, "show the last results without probing")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
 		ask := client.CheckReachability
 		if cached {

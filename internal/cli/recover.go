@@ -16,15 +16,17 @@ import (
 func (a *app) recoverCommand() *cobra.Command {
 	var lost []string
 	c := &cobra.Command{
-		Use: "recover", Short: "Go on with the nodes that are left, when most are lost for good", Args: exactly(),
-		Long: "Recover is for the day on which more homes are lost than the cluster can do without. It shows what the " +
-			"nodes that are\n" +
-			"left have, and makes them a cluster of their own after you have typed what is given up. The lost nodes are " +
-			"strangers\n" +
-			"from then on. If one of them can be started again, do that instead: then nothing is lost.\n\n" +
-			"Nobody has to decide in a hurry: \"grange recover reads on\" lets a node answer reads from what it has until then.",
+		Use: "recover", Short: "Recover a cluster that has permanently lost its quorum", Args: exactly(),
+		Long: `Form a new cluster from the surviving nodes after a majority is permanently
+lost. The command shows what the survivors hold, and asks you to type the names
+of the lost zones. The lost nodes can never rejoin. If one of them can be
+started again, do that instead: no data is lost that way.
+
+While you decide, "grange recover reads on" lets a node serve reads from its
+local replicas.`,
 	}
-	c.Flags().StringSliceVar(&lost, "lost", nil, "do not ask, and give up these `NODES`: all that are away")
+	c.Flags().StringSliceVar(&lost, "lost", nil,
+		"abandon these `NODES` without a prompt; must list all nodes that are down")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
 		r, err := client.Recovery(ctx)
 		if err != nil {
@@ -56,11 +58,11 @@ func (a *app) recoverCommand() *cobra.Command {
 
 func (a *app) recoverReadsCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "reads on|off", Short: "Let this node answer reads from what it has, while there is no majority",
+		Use: "reads on|off", Short: "Serve stale reads from this node while there is no quorum",
 		Args: exactly("on|off"),
-		Long: "Reads on lets clients of this node read while the cluster cannot decide. They get what the node has, which " +
-			"may be old.\n" +
-			"Writes are refused. It ends by itself when there is a majority again, or when the node is stopped.",
+		Long: `Let this node serve reads from its local replicas while the cluster has no
+quorum. The data may be out of date, and writes are rejected. The mode ends when
+the quorum returns or the node stops.`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			if args[0] != "on" && args[0] != "off" {
 				return usage("say on or off, not %q", args[0])

@@ -16,7 +16,7 @@ import (
 )
 
 func (a *app) routeCommand() *cobra.Command {
-	return a.onNode(group("route", "Manage the hosts whose requests go to other programs, such as a chat",
+	return a.onNode(group("route", "Manage reverse proxy routes to other applications",
 		a.routeAddCommand(), a.routeListCommand(), a.routeShowCommand(), a.routeChangeCommand(), a.routeRemoveCommand()))
 }
 
@@ -49,15 +49,14 @@ func (f placesFlag) Set(text string) error {
 // routeFlags are those that add and change share. What is not given stays as it is.
 func routeFlags(flags *pflag.FlagSet, ch *admin.RouteChange) (given func()) {
 	flags.Var(placesFlag{places: &ch.Backends}, "to",
-		"`URL` where the program runs; may be repeated for others that stand in for it")
+		"upstream `URL`; repeat the flag to add fallbacks")
 	flags.Var(placesFlag{places: &ch.Backends, zone: true}, "zone",
-		"`ZONE` whose nodes reach the --to before it; left out: every node does")
+		"`ZONE` whose nodes can reach the preceding --to (default: all nodes)")
 	health := flags.String("health", "",
-		"`PATH` that the program answers when it is well; \"\": it has to take connections")
-	anything := flags.Bool("any-certificate", false, "take whatever certificate a program with an https URL shows")
+		"health check `PATH`; \"\" checks only that the upstream accepts connections")
+	anything := flags.Bool("any-certificate", false, "skip TLS certificate verification for https upstreams")
 	login := flags.StringArray("login", nil,
-		"`GROUP` whose members may use the program, once they have logged in; may be repeated; '*': every member; \"\": "+
-			"requests pass without a login")
+		"require a login by a member of `GROUP` (repeatable); '*' allows all members, \"\" needs no login")
 	return func() {
 		if flags.Changed("health") {
 			ch.Health = health
@@ -75,11 +74,12 @@ func routeFlags(flags *pflag.FlagSet, ch *admin.RouteChange) (given func()) {
 func (a *app) routeAddCommand() *cobra.Command {
 	var n admin.NewRoute
 	c := &cobra.Command{
-		Use: "add NAME --to URL [--zone ZONE]", Short: "Pass the requests for a host on to another program",
+		Use: "add NAME --to URL [--zone ZONE]", Short: "Add a reverse proxy route for a host name",
 		Args: exactly("NAME"),
-		Long: "Add lets every node pass the requests for a host on to a program that runs beside grange, such as a\n" +
-			"chat or a wiki. The program can be in one home only: nodes of other zones reach it by way of those of its\n" +
-			"zone. *.example.org stands for all names with one word more that have no route of their own.",
+		Long: `Make every node a reverse proxy for a host name, in front of an application such
+as a chat or wiki. If the upstream is reachable in one zone only, nodes in other
+zones forward through that zone's nodes. *.example.org matches direct subdomains
+that have no route of their own.`,
 		Example: "  grange route add chat.example.org --to http://10.0.0.5:8008 --zone berlin\n" +
 			"  grange route add wiki.example.org --to http://10.0.0.6:3000 --zone berlin --to http://10.1.0.6:3000 " +
 			"--zone lyon\n" +
@@ -103,8 +103,8 @@ func (a *app) routeAddCommand() *cobra.Command {
 func (a *app) routeChangeCommand() *cobra.Command {
 	var ch admin.RouteChange
 	c := &cobra.Command{
-		Use: "change HOST", Short: "Change where the requests for a host go", Args: exactly("HOST"),
-		Long: "Change sets what is given, and leaves the rest as it is. --to replaces all places where the program runs.",
+		Use: "change HOST", Short: "Update a route", Args: exactly("HOST"),
+		Long: "Update a route. Values that you omit stay the same. --to replaces all upstreams.",
 	}
 	given := routeFlags(c.Flags(), &ch)
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
@@ -122,7 +122,7 @@ func (a *app) routeChangeCommand() *cobra.Command {
 
 func (a *app) routeShowCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "show HOST", Short: "Show a route, and how its programs are", Args: exactly("HOST"),
+		Use: "show HOST", Short: "Show a route and the health of its upstreams", Args: exactly("HOST"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			return a.showRoute(ctx, c, args[0])
 		}),
@@ -175,7 +175,7 @@ func programHealth(b admin.Program) string {
 
 func (a *app) routeListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the routes, and how their programs are", Args: exactly(),
+		Use: "list", Short: "List routes and the health of their upstreams", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			routes, err := c.Routes(ctx)
 			if err != nil {
@@ -195,7 +195,7 @@ func (a *app) routeListCommand() *cobra.Command {
 
 func (a *app) routeRemoveCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "remove HOST", Short: "Remove the route of a host; the program itself is not touched", Args: exactly("HOST"),
+		Use: "remove HOST", Short: "Remove a route", Args: exactly("HOST"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			if err := c.RemoveRoute(ctx, args[0]); err != nil {
 				return err

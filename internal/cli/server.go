@@ -24,20 +24,26 @@ import (
 func (a *app) serverCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "server", Short: "Run a node", Args: exactly(),
-		Long: "Server runs a node until it gets SIGINT or SIGTERM; then requests in flight finish. A second signal ends it " +
-			"at once.\n" +
-			"At SIGUSR2 it starts again, as the program that is in its place by then; clients wait meanwhile and are not " +
-			"refused.\n" +
-			"It works without any configuration; docs/reference/configuration.md tells what can be set. Each flag has a\n" +
-			"variable GRANGE_… of its name, and a setting in the file.\n\n" +
-			"Without --join the first start makes a cluster of one node. With the token of an invitation (\"grange node " +
-			"invite\") it\n" +
-			"asks to join that cluster, and proposes --zone and --capacity (or --witness, --gateway) as its place: " +
-			"\"grange node\n" +
-			"accept\" takes it in, and \"grange layout apply\" gives it that place. \"--join -\" asks for the token, so that " +
-			"it is not\n" +
-			"seen in the list of processes. Later starts ignore it.\n\n" +
-			"GRANGE_ACCESS_KEY, GRANGE_SECRET_KEY and GRANGE_BUCKET make a key and a bucket at the first start.",
+		Long: `Run a node. It needs no configuration; the first start creates a single-node
+cluster. Every flag below is also an environment variable (GRANGE_S3_LISTEN for
+--s3-listen) and a setting in the configuration file. Lists are comma-separated.
+See docs/reference/configuration.md for details.
+
+To join a cluster instead, pass a token from "grange node invite" with --join,
+and propose a role with --zone and --capacity, --witness or --gateway. Then run
+"grange node accept" and "grange layout apply" on an existing node. "--join -"
+prompts for the token, which keeps it out of the process list. Later starts
+ignore the token.
+
+At the first start, GRANGE_ACCESS_KEY, GRANGE_SECRET_KEY and GRANGE_BUCKET
+create an access key and a bucket.
+
+SIGINT or SIGTERM stops the node after running requests finish; a second signal
+stops it immediately. SIGUSR2 restarts it with the binary now installed at its
+path, without refusing connections.`,
+		Example: `  grange server
+  grange server --config /etc/grange/grange.toml
+  grange server --zone lyon --capacity 2TB --join -`,
 	}
 	file := configFlags(c)
 	c.RunE = func(*cobra.Command, []string) error {

@@ -41,18 +41,21 @@ type setupRun struct {
 	report setupReport
 }
 
-const setupHelp = `Setup leads from a new node to production: names, encryption key, certificates, DNS, the first
-administrator, mail, calendars and files by DAV, backups and alerts. It stores the settings once for the whole
-cluster, restarts the nodes that need it, and ends with what works and what is left. Run it again at any time: it
-changes nothing that is done.
+const setupHelp = `Prepare a new node for production: domain names, encryption key, TLS
+certificates, DNS, the first administrator, mail, DAV, backups and alerts. Setup
+stores cluster-wide settings, restarts the nodes that need it, and reports what
+works and what remains to do. It is safe to run again.
 
-At a terminal it asks. With --yes it takes the flags, and the defaults for the rest; "none" declines a default. On a
-further machine, --join and --zone are all that it needs.
+At a terminal it asks questions. With --yes it uses the flags and the defaults;
+the value "none" declines a default. On additional machines, only --join and
+--zone are needed.
 
-With the flags for names alone and without --yes, it writes the names into this node's settings file as well, makes
-the administrator, and leaves the restart and all other steps to you.
+If you give only the flags for names, without --yes, setup also writes the names
+to this node's configuration file and creates the administrator, but leaves the
+restart and all other steps to you.
 
-Names are hard to change later: certificates, logins, links and reputation depend on them.`
+Choose domain names carefully: certificates, logins, links and mail reputation
+depend on them.`
 
 // nameFlags are those with which setup only writes the names, unless --yes is given.
 var nameFlags = []string{"people", "name", "administrator", "sites", "s3", "mail", "contact", "dav"}
@@ -63,30 +66,30 @@ var stepFlags = []string{"mail-domain", "dns", "key-file", "backup", "alert", "z
 func (a *app) setupCommand() *cobra.Command {
 	s := &setupRun{a: a, backup: backupTarget{a: a}}
 	c := s.backup.at(&cobra.Command{
-		Use: "setup", Short: "Set up a cluster for production step by step, or join one", Args: exactly(), Long: setupHelp,
+		Use: "setup", Short: "Set up a cluster for production, or join one", Args: exactly(), Long: setupHelp,
 		Example: "  grange setup --yes --zone lyon --people example.org --contact ada@example.net --administrator ada\n" +
 			"  grange setup --zone lille --join -",
 	})
 	f, say := c.Flags(), &s.answers
-	f.StringVar(&s.file, "config", "", "configuration `FILE` (or GRANGE_CONFIG; else "+config.SystemFile+")")
-	f.BoolVar(&s.yes, "yes", false, "take all steps without asking")
-	f.StringVar(&say.people, "people", "", "`DOMAIN` at which people log in, such as example.org")
-	f.StringVar(&say.association, "name", "", "`NAME` of the association, for the pages")
-	f.StringVar(&say.administrator, "administrator", "", "login `NAME` of the first administrator")
-	f.StringVar(&say.sites, "sites", "", "`DOMAIN` under which members' sites are shown, such as example.site")
-	f.StringVar(&say.s3, "s3", "", "`DOMAIN` at which programs find S3, such as s3.example.org")
-	f.StringVar(&say.mail, "mail", "", "`NAME` of the mail server, such as mail.example.org")
-	f.StringVar(&say.mailDomain, "mail-domain", "", "`DOMAIN` of the mail addresses (default that of --people)")
-	f.StringVar(&say.contact, "contact", "", "mail `ADDRESS` for complaints, and for the certificate authority")
-	f.StringVar(&say.dav, "dav", "", "`NAME` for calendars, contacts and files (default dav. and the domain of --people)")
-	f.StringVar(&say.dns, "dns", "", "`WAY` to keep the DNS records: own (name servers; the default), provider or manual")
-	f.StringVar(&say.keyFile, "key-file", "", "`FILE` for the encryption key (default below the settings' directory)")
-	f.StringVar(&say.backup, "backup", "", "`TARGET` of the nightly backup: a directory, or s3://BUCKET")
-	f.StringVar(&say.alert, "alert", "", "`WHERE` alerts go: the URL of an ntfy topic, or a mail address")
-	f.StringVar(&say.zone, "zone", "", "`NAME` of this site")
-	f.StringVar(&say.capacity, "capacity", "", "`SIZE` that this node offers (default its whole disk)")
-	f.StringVar(&say.publicAddress, "public-address", "", "`HOST`[:PORT] at which other sites reach this one")
-	f.StringVar(&say.join, "join", "", "`FILE` with the token of \"grange node invite\", or \"-\" to be asked for it")
+	f.StringVar(&s.file, "config", "", "configuration `FILE` (or GRANGE_CONFIG; default: "+config.SystemFile+")")
+	f.BoolVar(&s.yes, "yes", false, "run all steps without prompts")
+	f.StringVar(&say.people, "people", "", "`DOMAIN` of the web console, where people sign in, such as example.org")
+	f.StringVar(&say.association, "name", "", "`NAME` of the association, as shown in the console")
+	f.StringVar(&say.administrator, "administrator", "", "user `NAME` of the first administrator")
+	f.StringVar(&say.sites, "sites", "", "parent `DOMAIN` of members' websites, such as example.site")
+	f.StringVar(&say.s3, "s3", "", "`DOMAIN` of the S3 endpoint, such as s3.example.org")
+	f.StringVar(&say.mail, "mail", "", "`HOST` name of the mail server, such as mail.example.org")
+	f.StringVar(&say.mailDomain, "mail-domain", "", "`DOMAIN` of the email addresses (default: that of --people)")
+	f.StringVar(&say.contact, "contact", "", "email `ADDRESS` for abuse reports and the ACME account")
+	f.StringVar(&say.dav, "dav", "", "`HOST` name for calendars, contacts and files (default: \"dav.\" + --people)")
+	f.StringVar(&say.dns, "dns", "", "DNS `MODE`: own (built-in name servers), provider or manual (default own)")
+	f.StringVar(&say.keyFile, "key-file", "", "encryption key `FILE` (default: under the configuration directory)")
+	f.StringVar(&say.backup, "backup", "", "`TARGET` of the nightly backup: a directory or s3://BUCKET")
+	f.StringVar(&say.alert, "alert", "", "alert `TARGET`: the URL of an ntfy topic, or an email address")
+	f.StringVar(&say.zone, "zone", "", "`NAME` of this node's zone")
+	f.StringVar(&say.capacity, "capacity", "", "`SIZE` of the storage that this node offers (default: the whole disk)")
+	f.StringVar(&say.publicAddress, "public-address", "", "`HOST`[:PORT] at which other zones reach this node")
+	f.StringVar(&say.join, "join", "", "read the token of \"grange node invite\" from `FILE` (\"-\" to prompt)")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		s.flags = c.Flags()
 		return s.run(c.Context())

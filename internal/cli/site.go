@@ -16,7 +16,7 @@ import (
 )
 
 func (a *app) siteCommand() *cobra.Command {
-	return a.onNode(group("site", "Publish web sites",
+	return a.onNode(group("site", "Manage and deploy static websites",
 		a.siteCreateCommand(), a.siteDeployCommand(), a.siteListCommand(), a.siteShowCommand(), a.siteVersionsCommand(),
 		a.siteRollbackCommand(), a.siteDomainCommand(), a.sitePasswordCommand(), a.siteFreezeCommand(), a.siteThawCommand(),
 		a.siteDeleteCommand()))
@@ -25,10 +25,9 @@ func (a *app) siteCommand() *cobra.Command {
 func (a *app) siteCreateCommand() *cobra.Command {
 	var n admin.NewSite
 	c := &cobra.Command{
-		Use: "create NAME --account ACCOUNT", Short: "Make an empty site", Args: exactly("NAME"),
-		Long: "Create makes a site, and a bucket of the same name that holds its files. Publish with \"grange site " +
-			"deploy\", " +
-			"or with any S3\nclient: what lies in the bucket is shown. Everybody can read it.",
+		Use: "create NAME --account ACCOUNT", Short: "Create an empty site", Args: exactly("NAME"),
+		Long: `Create a site and a bucket of the same name for its files. Publish with "grange
+site deploy" or any S3 client. The bucket's content is public.`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			if n.Account == "" {
 				return usage("--account is missing: a site belongs to an account")
@@ -42,7 +41,7 @@ func (a *app) siteCreateCommand() *cobra.Command {
 		}),
 	}
 	c.Flags().StringVar(&n.Account, "account", "", "`ACCOUNT` that owns the site")
-	c.Flags().StringArrayVar(&n.Domains, "domain", nil, "`DOMAIN` of its own, such as example.org; may be repeated")
+	c.Flags().StringArrayVar(&n.Domains, "domain", nil, "custom `DOMAIN`, such as example.org (repeatable)")
 	return c
 }
 
@@ -70,7 +69,7 @@ func (a *app) showSite(one admin.Site) error {
 func (a *app) siteListCommand() *cobra.Command {
 	var account string
 	c := &cobra.Command{
-		Use: "list", Short: "List the sites", Args: exactly(),
+		Use: "list", Short: "List sites", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			sites, err := c.Sites(ctx, account)
 			if err != nil {
@@ -91,7 +90,7 @@ func (a *app) siteListCommand() *cobra.Command {
 			})
 		}),
 	}
-	c.Flags().StringVar(&account, "account", "", "only the sites of this `ACCOUNT`")
+	c.Flags().StringVar(&account, "account", "", "list only the sites of this `ACCOUNT`")
 	return c
 }
 
@@ -110,10 +109,9 @@ func (a *app) siteShowCommand() *cobra.Command {
 
 func (a *app) siteVersionsCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "versions SITE", Short: "List the releases of a site, the newest first", Args: exactly("SITE"),
-		Long: "Versions lists what a site was, each with an address at which it can still be seen by those who know it. " +
-			"Files " +
-			"that have\nchanged are kept for 30 days; the lifecycle configuration of the bucket says so, and can say otherwise.",
+		Use: "versions SITE", Short: "List a site's releases, newest first", Args: exactly("SITE"),
+		Long: `List a site's releases, each with an unlisted preview URL. Replaced files are
+kept for 30 days; the bucket's lifecycle configuration can change that.`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			all, err := c.Releases(ctx, args[0])
 			if err != nil {
@@ -132,10 +130,9 @@ func (a *app) siteVersionsCommand() *cobra.Command {
 
 func (a *app) siteRollbackCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "rollback SITE [RELEASE]", Short: "Make a site what it was in an earlier release",
-		Long: "Rollback goes back to a release, or to the one before the present one, in one step. That is a new " +
-			"release, so " +
-			"that one can go\nforth again.",
+		Use: "rollback SITE [RELEASE]", Short: "Roll a site back to an earlier release",
+		Long: `Roll a site back to RELEASE, or to the previous release, atomically. The
+rollback is a new release, so it can be undone.`,
 		Args: oneOrTwo("SITE", "RELEASE"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			number := uint64(0)
@@ -187,10 +184,10 @@ func (a *app) siteDomainCommand() *cobra.Command {
 			}),
 		}
 	}
-	return group("domain", "Give a site domains of its own",
-		change("add", "Show a site under a domain, which must lead to a node of this cluster",
+	return group("domain", "Manage a site's custom domains",
+		change("add", "Add a custom domain, which must resolve to this cluster",
 			func(d string) admin.SiteChange { return admin.SiteChange{AddDomains: []string{d}} }),
-		change("remove", "Take a domain from a site",
+		change("remove", "Remove a custom domain",
 			func(d string) admin.SiteChange { return admin.SiteChange{RemoveDomains: []string{d}} }))
 }
 
@@ -198,13 +195,12 @@ func (a *app) sitePasswordCommand() *cobra.Command {
 	var file string
 	var none bool
 	c := &cobra.Command{
-		Use: "password SITE", Short: "Ask visitors of a site for a password", Args: exactly("SITE"),
-		Long: "Password reads the new password from standard input, or from a file: all users of a machine see the words " +
-			"of a " +
-			"command.",
+		Use: "password SITE", Short: "Protect a site with a password", Args: exactly("SITE"),
+		Long: `Protect a site with a password. It is read from standard input or a file,
+because other users of the machine can see a command line.`,
 	}
-	c.Flags().StringVar(&file, "file", "", "`FILE` with the password")
-	c.Flags().BoolVar(&none, "none", false, "let everybody in again")
+	c.Flags().StringVar(&file, "file", "", "read the password from `FILE`")
+	c.Flags().BoolVar(&none, "none", false, "remove the password")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		password := ""
 		if !none {
@@ -237,11 +233,11 @@ func (a *app) readPassword(file string) (string, error) {
 func (a *app) siteFreezeCommand() *cobra.Command {
 	var reason string
 	c := &cobra.Command{
-		Use: "freeze SITE --reason TEXT", Short: "Show visitors a page with the reason instead of a site",
+		Use: "freeze SITE --reason TEXT", Short: "Take a site offline and show a notice instead",
 		Args: exactly("SITE"),
-		Long: "Freeze is for a site that deceives people. It holds on all nodes at once, whoever changes the site, and " +
-			"for its " +
-			"name also\nwhen it is deleted and made anew. \"grange site thaw\" shows it again.",
+		Long: `Take an abusive site offline on all nodes immediately. Visitors see the reason
+instead. The freeze survives deploys, and applies to the name even if the site
+is deleted and recreated. "grange site thaw" lifts it.`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			if reason == "" {
 				return usage("--reason is missing: visitors read it")
@@ -253,13 +249,13 @@ func (a *app) siteFreezeCommand() *cobra.Command {
 			return a.showSite(one)
 		}),
 	}
-	c.Flags().StringVar(&reason, "reason", "", "`TEXT` that visitors read, such as \"it asked for passwords of a bank\"")
+	c.Flags().StringVar(&reason, "reason", "", "`TEXT` shown to visitors, such as \"phishing\"")
 	return c
 }
 
 func (a *app) siteThawCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "thaw SITE", Short: "Show a frozen site again", Args: exactly("SITE"),
+		Use: "thaw SITE", Short: "Put a frozen site back online", Args: exactly("SITE"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			one, err := c.ChangeSite(ctx, args[0], admin.SiteChange{Frozen: new(string)})
 			if err != nil {
@@ -273,7 +269,7 @@ func (a *app) siteThawCommand() *cobra.Command {
 func (a *app) siteDeleteCommand() *cobra.Command {
 	var confirmed string
 	c := &cobra.Command{
-		Use: "delete SITE --confirm SITE", Short: "Delete a site with its files and earlier releases", Args: exactly("SITE"),
+		Use: "delete SITE --confirm SITE", Short: "Delete a site with all its files and releases", Args: exactly("SITE"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			if confirmed != args[0] {
 				return usage("all files of the site are deleted, with its earlier releases: say --confirm %s", args[0])
@@ -284,7 +280,7 @@ func (a *app) siteDeleteCommand() *cobra.Command {
 			return a.deleted("site", args[0])
 		}),
 	}
-	c.Flags().StringVar(&confirmed, "confirm", "", "`NAME` of the site once more")
+	c.Flags().StringVar(&confirmed, "confirm", "", "confirm with the site's `NAME`")
 	return c
 }
 

@@ -34,16 +34,18 @@ type deployOptions struct {
 func (a *app) siteDeployCommand() *cobra.Command {
 	var o deployOptions
 	c := &cobra.Command{
-		Use: "deploy DIR [SITE]", Short: "Publish a folder as a site, in one step", Args: oneOrTwo("DIR", "SITE"),
-		Long: "Deploy makes a site what a folder is. Only files that differ are sent, and visitors see all of them at " +
-			"once, or none:\nif anything is wrong, the site stays as it was. With one site its name can be left out.\n\n" +
-			"From elsewhere, name its address with --to, and give an access key that may write in its bucket by\n" +
-			"GRANGE_ACCESS_KEY and GRANGE_SECRET_KEY.",
+		Use: "deploy DIR [SITE]", Short: "Deploy a directory to a site atomically", Args: oneOrTwo("DIR", "SITE"),
+		Long: `Deploy a directory to a site. Only changed files are uploaded, and visitors see
+all changes at once. If the deploy fails, the site is unchanged. SITE is
+optional if there is only one.
+
+To deploy from another machine, give the site's URL with --to, and set
+GRANGE_ACCESS_KEY and GRANGE_SECRET_KEY to a key that can write to its bucket.`,
 	}
-	c.Flags().StringVar(&o.into, "into", "", "`FOLDER` of the site that the folder becomes; the rest of the site stays")
-	c.Flags().BoolVar(&o.keep, "keep", false, "keep files of the site that the folder does not have")
-	c.Flags().StringVar(&o.message, "message", "", "`TEXT` to tell the release from others")
-	c.Flags().StringVar(&o.to, "to", "", "`URL` of the site, to publish with an access key")
+	c.Flags().StringVar(&o.into, "into", "", "deploy into this `FOLDER` of the site and leave the rest unchanged")
+	c.Flags().BoolVar(&o.keep, "keep", false, "keep files that are missing from the directory")
+	c.Flags().StringVar(&o.message, "message", "", "`TEXT` that describes the release")
+	c.Flags().StringVar(&o.to, "to", "", "deploy to the site at `URL` with an access key")
 	byNode := a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		name, err := theSite(ctx, client, args)
 		if err != nil {

@@ -24,18 +24,20 @@ var errNotWell = errors.New("not all is well")
 func (a *app) statusCommand() *cobra.Command {
 	var check, watch bool
 	c := a.onNode(&cobra.Command{
-		Use: "status", Short: "Tell how the cluster and the node are", Args: exactly(),
-		Long: "Status tells how the cluster is, the worst first, and how the node is that was asked. A line with PROBLEM " +
-			"wants somebody,\n" +
-			"and says what to do; one with NOTE tells what is below its target and is being mended. One with WARNING\n" +
-			"is about the set-up, such as a missing backup, and does not change the state. The cluster is\n" +
-			"  healthy   every node is up, every service works, and a comparison proved that every block has all its copies\n" +
-			"  checking  nothing is known to be wrong, but the comparison is not finished\n" +
-			"  degraded  storage works, with something below its target or another service in trouble\n" +
-			"  critical  storage does not work now, or content cannot be found",
+		Use: "status", Short: "Show the health of the cluster and this node", Args: exactly(),
+		Long: `Show the health of the cluster, worst problems first, and of this node.
+
+PROBLEM lines need action and say what to do. NOTE lines report something below
+its target that is being repaired. WARNING lines concern the setup, such as a
+missing backup, and do not affect the state, which is one of:
+
+    healthy   all nodes and services are up; all replicas are verified
+    checking  no known problem, but replica verification is not finished
+    degraded  storage works, but is below its target or another service fails
+    critical  storage is unavailable, or data is missing`,
 	})
-	c.Flags().BoolVar(&check, "check", false, "end with exit code 8 unless the cluster is healthy")
-	c.Flags().BoolVar(&watch, "watch", false, "look again every two seconds, in the same place, until Ctrl-C")
+	c.Flags().BoolVar(&check, "check", false, "exit with code 8 unless the cluster is healthy")
+	c.Flags().BoolVar(&watch, "watch", false, "refresh every two seconds until Ctrl-C")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
 		if watch && (check || a.json) {
 			return usage("--watch is for people: it goes neither with --check nor with --json")

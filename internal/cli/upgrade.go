@@ -11,16 +11,17 @@ import (
 )
 
 func (a *app) upgradeCommand() *cobra.Command {
-	return a.onNode(group("upgrade", "See how far the cluster is on its way to a newer program, and finish it",
+	return a.onNode(group("upgrade", "Monitor and finalize a rolling upgrade",
 		a.upgradeStatusCommand(), a.upgradeFinishCommand()))
 }
 
 func (a *app) upgradeStatusCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "status", Short: "Tell which node runs which program, and until when it can go back", Args: exactly(),
-		Long: "Nodes are upgraded one after the other. While one runs an older program, and for a day after that, nothing " +
-			"is written that\n" +
-			"the older program cannot read: each node can go back to it. Then the upgrade finishes by itself.",
+		Use: "status", Short: "Show each node's version and the rollback deadline", Args: exactly(),
+		Long: `Show each node's version and the rollback deadline. Nodes are upgraded one at a
+time. While any node runs the old version, and for a day afterwards, data is
+written in the old format and every node can be rolled back. The upgrade is then
+finalized automatically.`,
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			u, err := c.Upgrade(ctx)
 			if err != nil {
@@ -35,15 +36,14 @@ func (a *app) upgradeFinishCommand() *cobra.Command {
 	var yes bool
 	var o admin.FinishUpgradeOptions
 	c := &cobra.Command{
-		Use: "finish", Short: "Use what is new at once: no node can go back to the old program after that", Args: exactly(),
-		Long: "Finish does now what happens by itself when all nodes have run the new program for a day. It is refused " +
-			"while a node runs an\n" +
-			"older one. A dead machine that ran it can be left out: should it come back, it is turned away until it runs the " +
-			"new program.",
+		Use: "finish", Short: "Finalize the upgrade now, which rules out a rollback", Args: exactly(),
+		Long: `Finalize the upgrade now, instead of a day after the last node was upgraded. The
+command fails while a node runs an older version. Use --without to skip a dead
+node; if it returns, it is rejected until it is upgraded.`,
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
 	c.Flags().StringSliceVar(&o.Without, "without", nil,
-		"`NODE`s that are dead and ran the old program: they are not waited for")
+		"do not wait for these dead `NODES`, which ran the old version")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
 		if !yes {
 			if !a.terminal {

@@ -14,9 +14,9 @@ import (
 )
 
 func (a *app) userCommand() *cobra.Command {
-	return a.onNode(group("user", "Manage the users of an account, whose policies say what their keys may do",
+	return a.onNode(group("user", "Manage an account's S3 (IAM) users and their policies",
 		a.userCreateCommand(), a.userListCommand(), a.userShowCommand(), a.userDeleteCommand(),
-		group("policy", "Manage the policies of a user", a.userPolicyPutCommand(), a.userPolicyGetCommand(),
+		group("policy", "Manage a user's IAM policies", a.userPolicyPutCommand(), a.userPolicyGetCommand(),
 			a.userPolicyDeleteCommand())))
 }
 
@@ -25,7 +25,7 @@ func (a *app) ofAccount(
 	c *cobra.Command, f func(ctx context.Context, c *admin.Client, account string, args []string) error,
 ) *cobra.Command {
 	var account string
-	c.Flags().StringVar(&account, "account", "", "`ACCOUNT` of the user; needed, since each account has its own")
+	c.Flags().StringVar(&account, "account", "", "`ACCOUNT` that the user belongs to (required)")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		if account == "" {
 			return usage("--account ACCOUNT is missing: users of different accounts may have the same name")
@@ -37,7 +37,7 @@ func (a *app) ofAccount(
 
 func (a *app) userCreateCommand() *cobra.Command {
 	return a.ofAccount(&cobra.Command{
-		Use: "create NAME", Short: "Make a user, who may do nothing yet", Args: exactly("NAME"),
+		Use: "create NAME", Short: "Create a user with no permissions", Args: exactly("NAME"),
 	}, func(ctx context.Context, c *admin.Client, account string, args []string) error {
 		u, err := c.CreateUser(ctx, account, admin.NewUser{Name: args[0]})
 		if err != nil {
@@ -49,7 +49,7 @@ func (a *app) userCreateCommand() *cobra.Command {
 
 func (a *app) userListCommand() *cobra.Command {
 	return a.ofAccount(&cobra.Command{
-		Use: "list", Short: "List the users of an account", Args: exactly(),
+		Use: "list", Short: "List an account's users", Args: exactly(),
 	}, func(ctx context.Context, c *admin.Client, account string, _ []string) error {
 		users, err := c.Users(ctx, account)
 		if err != nil {
@@ -78,7 +78,7 @@ func (a *app) userShowCommand() *cobra.Command {
 
 func (a *app) userDeleteCommand() *cobra.Command {
 	return a.ofAccount(&cobra.Command{
-		Use: "delete USER", Short: "Delete a user that has no keys, and its policies", Args: exactly("USER"),
+		Use: "delete USER", Short: "Delete a user that has no access keys, along with its policies", Args: exactly("USER"),
 	}, func(ctx context.Context, c *admin.Client, account string, args []string) error {
 		if err := c.DeleteUser(ctx, account, args[0]); err != nil {
 			return err
@@ -89,10 +89,11 @@ func (a *app) userDeleteCommand() *cobra.Command {
 
 func (a *app) userPolicyPutCommand() *cobra.Command {
 	return a.ofAccount(&cobra.Command{
-		Use: "put USER POLICY FILE", Short: "Set a policy of a user from a file, - for standard input",
+		Use: "put USER POLICY FILE", Short: "Create or replace a user's policy",
 		Args: exactly("USER", "POLICY", "FILE"),
-		Long: "Put sets a policy in the language of AWS (IAM), without a principal. It holds at once for all keys of " +
-			"the user.",
+		Long: `Create or replace a user's policy from FILE, or from standard input with "-".
+The policy is in the AWS IAM language and has no principal. It applies to all of
+the user's keys immediately.`,
 	}, func(ctx context.Context, c *admin.Client, account string, args []string) error {
 		document, err := a.readPolicy(args[2])
 		if err != nil {
@@ -123,7 +124,7 @@ func (a *app) readPolicy(file string) (json.RawMessage, error) {
 
 func (a *app) userPolicyGetCommand() *cobra.Command {
 	return a.ofAccount(&cobra.Command{
-		Use: "get USER POLICY", Short: "Write a policy of a user", Args: exactly("USER", "POLICY"),
+		Use: "get USER POLICY", Short: "Print a user's policy", Args: exactly("USER", "POLICY"),
 	}, func(ctx context.Context, c *admin.Client, account string, args []string) error {
 		document, err := c.UserPolicy(ctx, account, args[0], args[1])
 		if err != nil {
@@ -135,7 +136,7 @@ func (a *app) userPolicyGetCommand() *cobra.Command {
 
 func (a *app) userPolicyDeleteCommand() *cobra.Command {
 	return a.ofAccount(&cobra.Command{
-		Use: "delete USER POLICY", Short: "Delete a policy of a user", Args: exactly("USER", "POLICY"),
+		Use: "delete USER POLICY", Short: "Delete a user's policy", Args: exactly("USER", "POLICY"),
 	}, func(ctx context.Context, c *admin.Client, account string, args []string) error {
 		if err := c.DeleteUserPolicy(ctx, account, args[0], args[1]); err != nil {
 			return err

@@ -12,7 +12,7 @@ import (
 
 func (a *app) versionCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "version", Short: "Tell the version of this program", Args: exactly(),
+		Use: "version", Short: "Print the version", Args: exactly(),
 		RunE: func(*cobra.Command, []string) error {
 			v := map[string]string{"version": node.Version(), "go": runtime.Version(), "platform": runtime.GOOS + "/" +
 				runtime.GOARCH}

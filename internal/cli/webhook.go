@@ -12,7 +12,7 @@ import (
 )
 
 func (a *app) webhookCommand() *cobra.Command {
-	return a.onNode(group("webhook", "Manage the addresses that are told of events in buckets",
+	return a.onNode(group("webhook", "Manage webhooks for bucket event notifications",
 		a.webhookSetCommand(), a.webhookListCommand(), a.webhookDeleteCommand()))
 }
 
@@ -21,19 +21,21 @@ func (a *app) webhookSetCommand() *cobra.Command {
 	var sign bool
 	var secretFile string
 	c := &cobra.Command{
-		Use: "set NAME --url URL", Short: "Set up a webhook, or replace the one of that name",
+		Use: "set NAME --url URL", Short: "Create or replace a webhook",
 		Args: exactly("NAME"),
-		Long: "Set lets buckets of the accounts name the webhook in their notification configuration, by the ARN that is " +
-			"shown. Who may name it\n" +
-			"can have it told what its program believes, so give it to those whose events it is for. Every node must be able\n" +
-			"to reach the URL. With --sign its messages are signed by the rules of standardwebhooks.com; the secret is " +
-			"shown once.",
+		Long: `Create or replace a webhook. Buckets of the allowed accounts refer to it in
+their notification configuration by the printed ARN. Those accounts can send
+events that the receiver will trust, so allow only the ones that need it. Every
+node must be able to reach the URL.
+
+With --sign, messages are signed according to standardwebhooks.com, and the
+secret is printed once.`,
 	}
 	c.Flags().StringVar(&n.URL, "url", "", "`URL` that events are posted to")
 	c.Flags().StringArrayVar(&n.Accounts, "account", nil,
-		"`ACCOUNT` whose buckets may have it told, \"*\" for all; may be repeated; default: as it was, or else all")
+		"`ACCOUNT` that may use the webhook, or \"*\" (repeatable; default: unchanged, or all)")
 	c.Flags().BoolVar(&sign, "sign", false, "sign messages with a new secret")
-	c.Flags().StringVar(&secretFile, "secret-file", "", "`FILE` with the secret to sign messages with, instead of --sign")
+	c.Flags().StringVar(&secretFile, "secret-file", "", "sign messages with the secret in `FILE`")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		switch {
 		case n.URL == "":
@@ -73,7 +75,7 @@ func webhookAccounts(w admin.Webhook) string {
 
 func (a *app) webhookListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the webhooks", Args: exactly(),
+		Use: "list", Short: "List webhooks", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			webhooks, err := c.Webhooks(ctx)
 			if err != nil {
@@ -91,7 +93,7 @@ func (a *app) webhookListCommand() *cobra.Command {
 
 func (a *app) webhookDeleteCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "delete NAME", Short: "Remove a webhook, with the events that wait for it", Args: exactly("NAME"),
+		Use: "delete NAME", Short: "Delete a webhook and its queued events", Args: exactly("NAME"),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
 			if err := c.DeleteWebhook(ctx, args[0]); err != nil {
 				return err

@@ -12,17 +12,17 @@ import (
 )
 
 func (a *app) workerCommand() *cobra.Command {
-	return a.onNode(group("worker", "Look at the background workers and steer them",
+	return a.onNode(group("worker", "List and control background workers",
 		a.workerListCommand(),
-		a.workerTellCommand("pause", "Let a worker rest until it is resumed, across restarts", admin.PauseWorker),
-		a.workerTellCommand("resume", "Let a worker go on", admin.ResumeWorker),
-		a.workerTellCommand("run", "Let a worker begin now instead of when it is due", admin.RunWorker),
+		a.workerTellCommand("pause", "Pause a worker until it is resumed, even across restarts", admin.PauseWorker),
+		a.workerTellCommand("resume", "Resume a paused worker", admin.ResumeWorker),
+		a.workerTellCommand("run", "Run a worker now", admin.RunWorker),
 		a.workerSetCommand()))
 }
 
 func (a *app) workerListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the workers with what they do", Args: exactly(),
+		Use: "list", Short: "List workers and their status", Args: exactly(),
 		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
 			workers, err := c.Workers(ctx)
 			if err != nil {
@@ -49,10 +49,10 @@ func (a *app) workerTellCommand(name, short string, action admin.WorkerAction) *
 func (a *app) workerSetCommand() *cobra.Command {
 	var tranquility float64
 	c := &cobra.Command{
-		Use: "set WORKER --tranquility N", Short: "Change the settings of a worker", Args: exactly("WORKER"),
+		Use: "set WORKER --tranquility N", Short: "Throttle a worker", Args: exactly("WORKER"),
 	}
 	c.Flags().Float64Var(&tranquility, "tranquility", 0,
-		"rest `N` times as long as the worker works, so that clients come first")
+		"sleep `N` times as long as the worker runs, to give clients priority")
 	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
 		if !c.Flags().Changed("tranquility") {
 			return usage("name what to change: --tranquility")

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Setting is a field of [Config] with its names.
+// Setting is a field of [Config] with its names. For the tag "arg", see [Setting.Placeholder].
 type Setting struct {
 	Field reflect.StructField
 	// Path is where the file has it, "s3.listen": listen in the section [s3]. It is the tag "koanf".
