@@ -10,10 +10,11 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"grange/internal/node/datadir"
+
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
-	"grange/internal/node"
 	"grange/internal/node/config"
 )
 
@@ -171,7 +172,7 @@ func (a *app) client() (*admin.Client, error) {
 		base = a.getenv("GRANGE_ADMIN")
 	}
 	if base == "" {
-		runtime, err := node.ReadRuntime(l.DataDir)
+		runtime, err := datadir.ReadRuntime(l.DataDir)
 		if err != nil {
 			return nil, err
 		}
@@ -180,7 +181,7 @@ func (a *app) client() (*admin.Client, error) {
 	if !strings.Contains(base, "://") {
 		base = "http://" + base
 	}
-	token, err := node.ReadToken(l)
+	token, err := datadir.ReadToken(l)
 	if err != nil {
 		return nil, err
 	}

@@ -11,14 +11,15 @@ import (
 	"testing"
 	"time"
 
+	"grange/internal/node/datadir"
+
 	"grange/internal/netx/s3sign"
-	"grange/internal/node"
 )
 
 // machine is a node in a process of its own, and the shell of somebody who sits in front of it.
 type machine struct {
 	*server
-	runtime node.Runtime
+	runtime datadir.Runtime
 	shell   []string // its environment
 }
 
@@ -46,7 +47,7 @@ func newMachine(t *testing.T, shared string, first ...string) *machine {
 		c.Env = m.shell
 		return c.Run() == nil
 	})
-	if m.runtime, err = node.ReadRuntime(m.dir + "/data"); err != nil {
+	if m.runtime, err = datadir.ReadRuntime(m.dir + "/data"); err != nil {
 		t.Fatal(err)
 	}
 	return m

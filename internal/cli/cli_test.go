@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"grange/internal/node/datadir"
+
 	"github.com/cockroachdb/datadriven"
 
 	"grange/internal/node"
@@ -96,8 +98,8 @@ func (w *world) start(t *testing.T) {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	ready, done := make(chan node.Runtime, 1), make(chan error, 1)
-	go func() { done <- node.Run(ctx, node.Options{Loaded: l, Ready: func(r node.Runtime) { ready <- r }}) }()
+	ready, done := make(chan datadir.Runtime, 1), make(chan error, 1)
+	go func() { done <- node.Run(ctx, node.Options{Loaded: l, Ready: func(r datadir.Runtime) { ready <- r }}) }()
 	select {
 	case r := <-ready:
 		w.env = append(w.env, "AWS_ENDPOINT_URL="+r.S3, "AWS_ACCESS_KEY_ID=firstkey", "AWS_SECRET_ACCESS_KEY=firstsecret")

@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"io"
 
+	"grange/internal/node/datadir"
+
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
-	"grange/internal/node"
 )
 
 func (a *app) diskCommand() *cobra.Command {
@@ -51,7 +52,7 @@ func (a *app) diskListCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			disks, err := node.KnownDisks(l.DataDir)
+			disks, err := datadir.KnownDisks(l.DataDir)
 			if err != nil {
 				return err
 			}
@@ -83,7 +84,7 @@ become unreadable. If the disk is only unmounted, mount it instead.`,
 			if err != nil {
 				return err
 			}
-			d, err := node.ForgetDisk(l.DataDir, args[0])
+			d, err := datadir.ForgetDisk(l.DataDir, args[0])
 			if err != nil {
 				return err
 			}

@@ -4,13 +4,14 @@ import (
 	"errors"
 	"fmt"
 
+	"grange/internal/node/datadir"
+
 	"grange/internal/admin"
 	"grange/internal/cluster/block/disk"
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/engine"
 	"grange/internal/cluster/membership"
 	"grange/internal/lib/kv"
-	"grange/internal/node"
 	"grange/internal/node/config"
 )
 
@@ -49,11 +50,11 @@ func exitCode(err error) int {
 		return exitOfRefusal(refusal.Code)
 	case errors.Is(err, catalog.ErrNotFound), errors.Is(err, engine.ErrNotFound):
 		return 3
-	case errors.Is(err, admin.ErrUnreachable), errors.Is(err, node.ErrNotRunning):
+	case errors.Is(err, admin.ErrUnreachable), errors.Is(err, datadir.ErrNotRunning):
 		return 5
 	case errors.Is(err, errNotWell):
 		return 8
-	case errors.Is(err, membership.ErrBadToken), isType[*config.LoadError](err), isType[*node.DirError](err),
+	case errors.Is(err, membership.ErrBadToken), isType[*config.LoadError](err), isType[*datadir.Error](err),
 		isType[*disk.DirError](err), errors.Is(err, kv.ErrNewerFormat):
 		return 7
 	}

@@ -9,10 +9,11 @@ import (
 	"slices"
 	"strconv"
 
+	"grange/internal/node/datadir"
+
 	"github.com/spf13/cobra"
 
 	"grange/internal/lib/id"
-	"grange/internal/node"
 	"grange/internal/ops/inspect"
 )
 
@@ -24,13 +25,13 @@ func (a *app) inspectCommand() *cobra.Command {
 }
 
 // offline makes a command's function out of one that looks at the data directory.
-func (a *app) offline(f func(o *node.Offline, args []string) error) func(*cobra.Command, []string) error {
+func (a *app) offline(f func(o *datadir.Offline, args []string) error) func(*cobra.Command, []string) error {
 	return func(_ *cobra.Command, args []string) error {
 		l, err := a.settings()
 		if err != nil {
 			return err
 		}
-		o, err := node.OpenOffline(l.DataDir)
+		o, err := datadir.OpenOffline(l.DataDir)
 		if err != nil {
 			return err
 		}
@@ -45,7 +46,7 @@ func (a *app) inspectKVCommand() *cobra.Command {
 		Args: cobra.MaximumNArgs(1),
 	}
 	c.Flags().IntVar(&limit, "limit", 100, "maximum `NUMBER` of rows")
-	c.RunE = a.offline(func(o *node.Offline, args []string) error {
+	c.RunE = a.offline(func(o *datadir.Offline, args []string) error {
 		if len(args) == 0 {
 			return a.inspectKeyspaces(o)
 		}
@@ -70,7 +71,7 @@ func (a *app) inspectKVCommand() *cobra.Command {
 	return c
 }
 
-func (a *app) inspectKeyspaces(o *node.Offline) error {
+func (a *app) inspectKeyspaces(o *datadir.Offline) error {
 	spaces, err := inspect.Keyspaces(o.Meta)
 	if err != nil {
 		return err
@@ -91,7 +92,7 @@ func (a *app) inspectRaftCommand() *cobra.Command {
 	}
 	c.Flags().Uint64Var(&from, "from", 0, "start at this log `INDEX`")
 	c.Flags().IntVar(&limit, "limit", 1000, "maximum `NUMBER` of entries")
-	c.RunE = a.offline(func(o *node.Offline, args []string) error {
+	c.RunE = a.offline(func(o *datadir.Offline, args []string) error {
 		if len(args) == 0 {
 			return a.inspectGroups(o)
 		}
@@ -104,7 +105,7 @@ func (a *app) inspectRaftCommand() *cobra.Command {
 	return c
 }
 
-func (a *app) inspectGroups(o *node.Offline) error {
+func (a *app) inspectGroups(o *datadir.Offline) error {
 	groups, err := inspect.Groups(o.Meta)
 	if err != nil {
 		return err
@@ -121,7 +122,7 @@ func (a *app) inspectGroups(o *node.Offline) error {
 // errEnough ends a walk.
 var errEnough = errors.New("enough")
 
-func (a *app) inspectLog(o *node.Offline, g id.Group, from uint64, limit int) error {
+func (a *app) inspectLog(o *datadir.Offline, g id.Group, from uint64, limit int) error {
 	entries := []inspect.Entry{}
 	err := inspect.Log(o.Meta, g, func(e inspect.Entry) error {
 		if len(entries) == limit {
@@ -147,7 +148,7 @@ func (a *app) inspectObjectCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "object BUCKET KEY", Short: "Show an object's versions and their blocks",
 		Args: exactly("BUCKET", "KEY"),
-		RunE: a.offline(func(o *node.Offline, args []string) error {
+		RunE: a.offline(func(o *datadir.Offline, args []string) error {
 			versions, err := inspect.Object(o.Meta, args[0], args[1])
 			if err != nil {
 				return err
@@ -195,7 +196,7 @@ func (a *app) inspectBlockCommand() *cobra.Command {
 	}
 }
 
-func (a *app) inspectSegments(o *node.Offline, _ []string) error {
+func (a *app) inspectSegments(o *datadir.Offline, _ []string) error {
 	all := []inspect.Segment{}
 	for _, dir := range o.BlockDirs {
 		files, err := inspect.SegmentFiles(dir)

@@ -13,6 +13,8 @@ import (
 	"os/signal"
 	"syscall"
 
+	"grange/internal/node/datadir"
+
 	"github.com/spf13/cobra"
 
 	"grange/internal/lib/handover"
@@ -73,7 +75,7 @@ func (a *app) serve(ctx context.Context, l *config.Loaded) error {
 	defer stop()
 	served := false
 	err := node.Run(ctx, node.Options{
-		Loaded: l, Logger: log, Sockets: sockets, AskToken: a.askToken, Ready: func(node.Runtime) { served = true },
+		Loaded: l, Logger: log, Sockets: sockets, AskToken: a.askToken, Ready: func(datadir.Runtime) { served = true },
 	})
 	restart := errors.Is(context.Cause(ctx), node.ErrRestart) || errors.Is(err, node.ErrRestart) && ctx.Err() == nil
 	if err != nil && !errors.Is(err, node.ErrRestart) {

@@ -10,11 +10,12 @@ import (
 	"slices"
 	"time"
 
+	"grange/internal/node/datadir"
+
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"grange/internal/admin"
-	"grange/internal/node"
 	"grange/internal/node/config"
 )
 
@@ -177,7 +178,7 @@ func (s *setupRun) isRemote() bool {
 	if s.client == nil || cmp.Or(s.a.adminURL, s.a.getenv("GRANGE_ADMIN")) == "" {
 		return false
 	}
-	runtime, err := node.ReadRuntime(s.local.DataDir)
+	runtime, err := datadir.ReadRuntime(s.local.DataDir)
 	return err != nil || !runtime.Started.Equal(s.cluster.Nodes[0].Started)
 }
 

@@ -48,7 +48,7 @@ var house = []tier{
 	{name: "the store", packages: "store"},
 	{
 		name:     "protocols between nodes",
-		packages: "cluster/relay cluster/clock cluster/diskspace cluster/discovery cluster/recovery",
+		packages: "cluster/relay cluster/clock cluster/diskspace cluster/discovery cluster/recovery cluster/scrub",
 	},
 	{
 		name: "what works with the parts",
@@ -64,7 +64,7 @@ var house = []tier{
 	{name: "consensus and addresses", packages: "raft/raftgroup raft/address"},
 	{name: "keys, values and messages", packages: "lib/kv raft/transport"},
 	{
-		name: "ground", packages: "lib lint store/accesslog store/lifecycle netx/cors netx/s3sign netx/route " +
+		name: "ground", packages: "lib lint netx/certfile store/accesslog store/lifecycle netx/cors netx/s3sign netx/route " +
 			"netx/dnscheck netx/portmap netx/proxyprotocol web/website web/proxy ops/timeseries identity/password " +
 			"mail/message mail/imapwire calendar/contentline calendar/ical calendar/vcard",
 	},

@@ -21,7 +21,7 @@ const methodAlerts = "node/alerts"
 // openAlerts lets other nodes ask. This one begins to look for trouble when it serves.
 func (n *node) openAlerts(context.Context) error {
 	n.alerts = alert.New(alert.Options{
-		Catalog: n.catalog, Self: n.dir.node, Senders: n.alertSenders, Delay: n.c.AlertDelay, Name: n.c.ConsoleName,
+		Catalog: n.catalog, Self: n.dir.Node, Senders: n.alertSenders, Delay: n.c.AlertDelay, Name: n.c.ConsoleName,
 		Language: console.Language, Now: n.clocks.NowOrLocal, Logger: n.log,
 		Mail: func(ctx context.Context, to []string, mail []byte, once string) error {
 			return n.mta.Send(ctx, to, bytes.NewReader(mail), once)
@@ -43,7 +43,7 @@ func (n *node) alertSenders() []id.Node {
 	if n.membership.expelled() {
 		return nil
 	}
-	up, s := []id.Node{n.dir.node}, n.members.State()
+	up, s := []id.Node{n.dir.Node}, n.members.State()
 	for _, p := range n.rpc.Stats() {
 		if p.State == tlsnet.Up {
 			up = append(up, p.Node)

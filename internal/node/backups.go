@@ -15,14 +15,11 @@ import (
 	"grange/internal/lib/panics"
 	"grange/internal/lib/redact"
 	"grange/internal/lib/worker"
+	"grange/internal/node/datadir"
 	"grange/internal/ops/backup"
 	"grange/internal/ops/backup/repo"
 	"grange/internal/ops/backup/target"
 )
-
-// backupsName is the folder in which a node remembers what the targets of its backups hold. It can be removed while the
-// node is down.
-const backupsName = "backups"
 
 // backupPatience is how long a job waits for the one before, such as a list of the backups for the first of a schedule.
 const backupPatience = 10 * time.Second
@@ -89,10 +86,10 @@ func (b *backups) with(
 		Store: b.n.store, Catalog: b.n.catalog, Target: at, Passphrase: t.Passphrase, Program: Version(), Tell: tell,
 		Logger: b.n.log, Mailboxes: b.n.mailboxes, Calendars: b.n.calendars,
 		Scratch: b.openScratch, ScratchFull: b.n.room.IsTight,
-		Holder: repo.Holder{ID: b.n.dir.node[:], Purpose: "node " + b.n.dir.node.Short()},
+		Holder: repo.Holder{ID: b.n.dir.Node[:], Purpose: "node " + b.n.dir.Node.Short()},
 		Cache: func(id string) (kv.Store, error) {
 			var err error
-			cache, err = kv.Open(b.n.dir.file(filepath.Join(backupsName, id)),
+			cache, err = kv.Open(b.n.dir.File(filepath.Join(datadir.BackupsName, id)),
 				kv.Options{CacheBytes: 8 << 20, MemTableBytes: 4 << 20, Logger: b.n.log})
 			return cache, err
 		},
@@ -108,7 +105,7 @@ const scratchName = "scratch"
 
 // removeScratch deletes the scratch store, also one that a crash has left.
 func (b *backups) removeScratch() error {
-	return os.RemoveAll(b.n.dir.file(filepath.Join(backupsName, scratchName)))
+	return os.RemoveAll(b.n.dir.File(filepath.Join(datadir.BackupsName, scratchName)))
 }
 
 // openScratch makes the empty database of a scratch store. The caller holds b.busy, so there is only one.
@@ -116,7 +113,7 @@ func (b *backups) openScratch() (_ kv.Store, remove func() error, err error) {
 	if err := b.removeScratch(); err != nil {
 		return nil, nil, err
 	}
-	db, err := kv.Open(b.n.dir.file(filepath.Join(backupsName, scratchName)),
+	db, err := kv.Open(b.n.dir.File(filepath.Join(datadir.BackupsName, scratchName)),
 		kv.Options{CacheBytes: 8 << 20, MemTableBytes: 4 << 20, Logger: b.n.log})
 	if err != nil {
 		return nil, nil, err
@@ -152,7 +149,7 @@ func (b *backups) do(ctx context.Context, j admin.BackupJob, job *backup.Job) (a
 			At: j.At, Keep: j.Keep, DrillDays: j.DrillDays, Target: j.Target.Options, Passphrase: j.Target.Passphrase,
 		}
 		if j.Target.IsLocal() {
-			s.Node = b.n.dir.node.String()
+			s.Node = b.n.dir.Node.String()
 		}
 		return admin.BackupResult{}, backup.SetSchedule(ctx, b.n.catalog, s)
 	default:
@@ -226,7 +223,7 @@ func (w *nightly) tell(p backup.Progress) {
 // due is the schedule when this node has to make a backup now.
 func (w *nightly) due(ctx context.Context) (*backup.Schedule, error) {
 	s, err := backup.ScheduleOf(w.n.catalog.View()) // from memory: most nodes never have to do anything
-	if s == nil || err != nil || !s.IsFor(w.n.dir.node, w.n.leads(id.SystemGroup)) {
+	if s == nil || err != nil || !s.IsFor(w.n.dir.Node, w.n.leads(id.SystemGroup)) {
 		return nil, err
 	}
 	v, err := w.n.catalog.Read(ctx)

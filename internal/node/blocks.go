@@ -4,8 +4,9 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
+
+	"grange/internal/cluster/catalog"
 
 	"grange/internal/cluster/block"
 	"grange/internal/cluster/block/remote"
@@ -33,14 +34,14 @@ func (n *node) shareBlocks(context.Context) (err error) {
 	n.rpc.Methods.Handle(server.Handlers())
 	n.rpc.Methods.HandleStreams(server.Streams())
 	n.remote = remote.NewClient(n.rpc, n.rpc)
-	n.run("rumours of bad copies", n.rumours.run)
+	n.run("rumours of bad copies", n.suspects.Run)
 	pace, err := newPace(n.c)
 	if err != nil {
 		return err
 	}
 	n.pace = pace.wait
 	n.shared, err = replicated.New(replicated.Options{
-		Self: n.dir.node, Pace: n.pace, Local: n.keeper, Client: n.remote, Placement: n.members, Trustees: n.members.Trustees,
+		Self: n.dir.Node, Pace: n.pace, Local: n.keeper, Client: n.remote, Placement: n.members, Trustees: n.members.Trustees,
 		Renew: layouts{n}.Renew, Links: n.rpc, DB: n.meta,
 		Events: replicated.Events{
 			Missing: n.suspect, Corrupt: n.suspect,
@@ -63,10 +64,10 @@ func (n *node) shareBlocks(context.Context) (err error) {
 func (n *node) buildStore(context.Context) error {
 	n.rpc.Methods.Handle(n.clocks.Handlers())
 	n.run("clocks of other nodes", n.clocks.Run)
-	teller := webhook.New(webhook.Options{Region: n.c.Region, HostID: n.dir.node.Short()})
+	teller := webhook.New(webhook.Options{Region: n.c.Region, HostID: n.dir.Node.Short()})
 	n.later(func() error { teller.Close(); return nil })
 	n.replicas = replica.New(replica.Options{
-		Proposer: replica.Guard(n.groups, n.quorum), State: n.meta, Catalog: n.catalog, Self: n.dir.node, Caller: n.rpc,
+		Proposer: replica.Guard(n.groups, n.quorum), State: n.meta, Catalog: n.catalog, Self: n.dir.Node, Caller: n.rpc,
 		Router: n.members, Holds: n.groups.Has, Changes: n.changes, Quorum: n.quorum,
 	})
 	n.rpc.Methods.Handle(n.replicas.Handlers())
@@ -129,13 +130,13 @@ func (n *node) leads(g id.Group) bool {
 func (n *node) startRepair(context.Context) error {
 	n.rpc.Methods.Handle(repair.NewServer(n.meta, n.groups).Handlers())
 	var lost seldom
-	if n.dir.copied {
+	if n.dir.Copied {
 		if err := repair.Distrust(n.meta); err != nil {
 			return err
 		}
 	}
 	r, err := repair.New(repair.Options{
-		Self: n.dir.node, Local: n.keeper, State: n.meta, Groups: n.groups, Router: n.members, Caller: n.rpc,
+		Self: n.dir.Node, Local: n.keeper, State: n.meta, Groups: n.groups, Router: n.members, Caller: n.rpc,
 		Directory: repair.CatalogDirectory{Catalog: n.catalog}, Fetcher: fetcher{n.shared}, Layout: n.heldHere, Pace: n.pace,
 		Settle: n.settle, Alive: n.alive,
 		Events: repair.Events{
@@ -167,7 +168,13 @@ func (n *node) startRepair(context.Context) error {
 	n.rpc.Methods.Handle(n.statusHandlers())
 	n.rpc.Methods.Handle(n.overviewHandlers())
 	n.repair.Store(r)
-	n.run("proofs for the catalog", (&proving{n: n}).run)
+	n.run("proofs for the catalog", repair.NewProver(repair.ProverOptions{
+		Self: n.dir.Node, Repair: r, Catalog: n.catalog, Logger: n.log,
+		Layout: func() (catalog.Layout, uint32) {
+			s := n.members.State()
+			return s.Layout(), s.Cluster.Format
+		},
+	}).Run)
 	return nil
 }
 
@@ -189,9 +196,9 @@ func (f fetcher) Fetch(ctx context.Context, addr block.Address, size int) ([]byt
 // heldHere is what the layout gives this node to hold.
 func (n *node) heldHere() repair.Layout {
 	l := n.members.State().Layout()
-	out := repair.Layout{Epoch: l.Epoch, Partitions: len(l.Partitions), Share: repair.ShareOf(&l, n.dir.node)}
+	out := repair.Layout{Epoch: l.Epoch, Partitions: len(l.Partitions), Share: repair.ShareOf(&l, n.dir.Node)}
 	for i, holders := range l.Partitions {
-		if slices.Contains(holders, n.dir.node) {
+		if slices.Contains(holders, n.dir.Node) {
 			out.Held = append(out.Held, i)
 		}
 	}
@@ -205,91 +212,30 @@ func (n *node) alive(partition int) (up int) {
 		return 0
 	}
 	for _, holder := range l.Partitions[partition] {
-		if holder != n.dir.node && n.rpc.Up(holder) {
+		if holder != n.dir.Node && n.rpc.Up(holder) {
 			up++
 		}
 	}
 	return up
 }
 
-const (
-	rumoursMax = 256
-	// peerGone is how long a node must have been away for its return to be a reason to compare: it, or this node, may
-	// have missed something.
-	peerGone = 10 * time.Second
-)
-
-// rumours tells nodes that a copy of theirs was found bad or missing. What the queue cannot take is found by a
-// comparison.
-type rumours struct {
-	n     *node
-	queue chan rumour
-	mu    struct {
-		sync.Mutex
-		gone map[id.Node]time.Time
-	}
-}
-
-type rumour struct {
-	node id.Node
-	addr block.Address
-}
-
-func newRumours(n *node) *rumours {
-	r := &rumours{n: n, queue: make(chan rumour, rumoursMax)}
-	r.mu.gone = map[id.Node]time.Time{}
-	return r
-}
-
-func (r *rumours) run(ctx context.Context) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case x := <-r.queue:
-			err := repair.Client{Caller: r.n.rpc}.Suspect(ctx, x.node, []block.Address{x.addr})
-			if err != nil {
-				r.n.log.LogAttrs(ctx, slog.LevelDebug, "node could not be told that a copy of it is damaged", slog.String("node",
-					x.node.Short()),
-					slog.Any("error", err))
-			}
-		}
-	}
-}
-
 // suspect says that a node's copy of a block was found bad or missing.
 func (n *node) suspect(who id.Node, addr block.Address) {
-	if r := n.repair.Load(); who == n.dir.node && r != nil {
+	if r := n.repair.Load(); who == n.dir.Node && r != nil {
 		r.Suspect(addr)
 		return
 	}
-	if who == n.dir.node {
+	if who == n.dir.Node {
 		return // the first comparison after the start finds it
 	}
-	select {
-	case n.rumours.queue <- rumour{who, addr}:
-	default:
-	}
-}
-
-// peerLost notes since when a node is away, and tells whether that is news.
-func (n *node) peerLost(who id.Node) bool {
-	n.rumours.mu.Lock()
-	defer n.rumours.mu.Unlock()
-	_, known := n.rumours.mu.gone[who]
-	if !known {
-		n.rumours.mu.gone[who] = time.Now()
-	}
-	return !known
+	n.suspects.Report(who, addr)
 }
 
 // peerReturned makes a comparison due after one of the two was cut off.
 func (n *node) peerReturned(who id.Node) {
-	n.rumours.mu.Lock()
-	since, known := n.rumours.mu.gone[who]
-	delete(n.rumours.mu.gone, who)
-	n.rumours.mu.Unlock()
-	if r := n.repair.Load(); r != nil && known && time.Since(since) > peerGone {
+	missed := n.suspects.PeerUp(who)
+	r := n.repair.Load()
+	if r != nil && missed {
 		r.Trigger("node " + who.Short() + " returned")
 		n.runWorker("repair") // which may be resting after failures: while it was cut off it could ask nobody
 	}

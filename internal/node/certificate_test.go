@@ -15,7 +15,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"grange/internal/netx/certfile"
 )
 
 // writeCertificate writes a self-signed pair whose serial number tells it from others.
@@ -58,15 +61,19 @@ func TestACertificateMakesS3SpeakHTTPSOnly(t *testing.T) {
 }
 
 func TestANewCertificateIsTakenUpAndABrokenOneIsNot(t *testing.T) {
+	synctest.Test(t, replaceCertificate)
+}
+
+func replaceCertificate(t *testing.T) {
 	dir := t.TempDir()
 	certFile, keyFile := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
 	writeCertificate(t, certFile, keyFile, 1)
-	c, err := openCertificate(certFile, keyFile, slog.New(slog.DiscardHandler))
+	c, err := certfile.Open(certFile, keyFile, slog.New(slog.DiscardHandler))
 	must(t, err)
 	shown := func() int64 {
 		t.Helper()
-		c.mu.checked = time.Time{} // it is time to look again
-		pair, err := c.get(nil)
+		time.Sleep(time.Minute) // virtual: until the files are checked again
+		pair, err := c.Get(nil)
 		must(t, err)
 		leaf, err := x509.ParseCertificate(pair.Certificate[0])
 		must(t, err)
@@ -82,7 +89,7 @@ func TestANewCertificateIsTakenUpAndABrokenOneIsNot(t *testing.T) {
 	if got := shown(); got != 2 {
 		t.Errorf("got certificate %d, want the last good one", got)
 	}
-	if _, err := openCertificate(certFile, keyFile, nil); err == nil || !strings.Contains(err.Error(), "tls.cert_file") {
+	if _, err := certfile.Open(certFile, keyFile, nil); err == nil || !strings.Contains(err.Error(), "tls.cert_file") {
 		t.Errorf("a start with the broken one: got %v", err)
 	}
 }

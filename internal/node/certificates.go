@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"log/slog"
@@ -21,7 +20,7 @@ import (
 // openCertificates makes what has the certificates of sites and other programs. A node that does not speak TLS with
 // visitors orders none, and only tells how they are.
 func (n *node) openCertificates() error {
-	o := certificates.Options{Catalog: n.catalog, Serves: n.hasName, Own: n.cert.present, Now: n.clocks.Now}
+	o := certificates.Options{Catalog: n.catalog, Serves: n.hasName, Own: n.cert.Present, Now: n.clocks.Now}
 	if n.c.WebTLSListen == config.Off {
 		n.certificates = certificates.New(o)
 		return nil
@@ -67,15 +66,6 @@ func (n *node) hasName(ctx context.Context, host string) error {
 		return nil
 	}
 	return n.sites.Serves(ctx, host)
-}
-
-// present is the operator's certificate; nil: there is none.
-func (c *certificate) present() *tls.Certificate {
-	if c == nil {
-		return nil
-	}
-	loaded, _ := c.get(nil)
-	return loaded
 }
 
 // certificateEvents makes metrics and logs of what happens with certificates.

@@ -40,7 +40,7 @@ func (c clusterAPI) fresh(ctx context.Context) (*membership.State, error) {
 // decided is fresh for what changes the cluster itself: a gateway is told at once what the others would refuse.
 func (c clusterAPI) decided(ctx context.Context) (*membership.State, error) {
 	s, err := c.fresh(ctx)
-	if err == nil && !s.Decides(c.n.dir.node) {
+	if err == nil && !s.Decides(c.n.dir.Node) {
 		err = catalog.ErrNotHere
 	}
 	return s, err
@@ -58,7 +58,7 @@ func (c clusterAPI) Nodes(context.Context) ([]admin.NodeInfo, error) {
 	for _, n := range nodesByZone(s) {
 		info := toNodeInfo(s, n)
 		info.Leader = leaders[n.ID]
-		if n.ID == c.n.dir.node {
+		if n.ID == c.n.dir.Node {
 			info.Self, info.Up, info.Since = true, true, c.n.started
 		} else if p, ok := stats[n.ID]; ok {
 			info.Up, info.Since, info.Error, info.RTTSeconds = p.State == tlsnet.Up, p.Since, p.Err, p.RTT.Seconds()
@@ -126,7 +126,7 @@ func (c clusterAPI) Invite(ctx context.Context, o admin.InviteOptions) (admin.In
 	if _, err := c.decided(ctx); err != nil {
 		return admin.Invitation{}, err
 	}
-	t, err := membership.Invite(ctx, c.n.catalog, c.n.dir.node, membership.InviteOptions{
+	t, err := membership.Invite(ctx, c.n.catalog, c.n.dir.Node, membership.InviteOptions{
 		Addresses: c.n.meet.InviteAddresses(), ValidFor: o.ValidFor, Accepts: o.Accept,
 	})
 	if err != nil {
@@ -245,7 +245,7 @@ func (c clusterAPI) layoutView(ctx context.Context, s *membership.State) admin.L
 	v.Staged.Moves = staged.Plan.Moves
 	if len(staged.Before.Partitions)*staged.Before.Copies > 0 {
 		v.Staged.MoveBytes = c.n.storedHere() * int64(staged.Plan.Moves) / int64(max(partitionsOf(staged.Before,
-			c.n.dir.node), 1))
+			c.n.dir.Node), 1))
 	}
 	if staged.Copies < staged.Wanted {
 		v.Staged.Warnings = append(v.Staged.Warnings, fmt.Sprintf(
@@ -281,7 +281,7 @@ func (c clusterAPI) doubts(ctx context.Context, s *membership.State) (all []stri
 			continue
 		}
 		var own ownStatus
-		if n.ID == c.n.dir.node {
+		if n.ID == c.n.dir.Node {
 			own = c.n.ownStatus(ctx)
 		} else {
 			own = c.n.askNode(ctx, n.ID, false).own

@@ -14,6 +14,7 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/cluster/catalog"
+	"grange/internal/lib/atomicfile"
 	"grange/internal/node/config"
 	"grange/internal/store/record"
 )
@@ -118,7 +119,7 @@ func (c *configCopy) storeValuesLocked(ctx context.Context, values map[string]st
 }
 
 func (c *configCopy) writeLocked(next config.ClusterCopy) error {
-	if err := writeFile(c.n.dir.file(config.ClusterCopyName), next.Encode(), 0o600); err != nil {
+	if err := atomicfile.Write(c.n.dir.File(config.ClusterCopyName), next.Encode(), 0o600); err != nil {
 		return fmt.Errorf("store the cluster-wide settings: %w", err)
 	}
 	c.stored.Store(&next)

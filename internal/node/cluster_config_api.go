@@ -17,6 +17,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
+	"grange/internal/netx/certfile"
 	"grange/internal/node/config"
 	"grange/internal/raft/transport"
 	"grange/internal/store/record"
@@ -82,7 +83,7 @@ func (c configAPI) own(ctx context.Context) admin.NodeConfig {
 
 // ClusterConfig implements admin.Configuration.
 func (c configAPI) ClusterConfig(ctx context.Context) (admin.ClusterConfig, error) {
-	s, self := c.n.members.State(), c.n.dir.node
+	s, self := c.n.members.State(), c.n.dir.Node
 	members := []id.Node{self}
 	for _, member := range nodesByZone(s) {
 		if member.ID != self && !s.Expelled(member.ID) {
@@ -104,7 +105,7 @@ func (c configAPI) ClusterConfig(ctx context.Context) (admin.ClusterConfig, erro
 }
 
 func (c configAPI) ask(ctx context.Context, member id.Node) (out admin.NodeConfig) {
-	if member == c.n.dir.node {
+	if member == c.n.dir.Node {
 		return c.own(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
@@ -198,7 +199,7 @@ func (c configAPI) RestartNode(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if to.ID == c.n.dir.node {
+	if to.ID == c.n.dir.Node {
 		return c.n.restartIfPossible(ctx)
 	}
 	refusal, err := c.n.rpc.Call(ctx, to.ID, methodRestart, nil)
@@ -218,7 +219,7 @@ func (n *node) restartIfPossible(ctx context.Context) error {
 		err = checkStartFiles(next)
 	}
 	if err != nil {
-		return invalidRequest("node %s would not start again: %s", n.dir.node.Short(), oneLine(err))
+		return invalidRequest("node %s would not start again: %s", n.dir.Node.Short(), oneLine(err))
 	}
 	n.log.LogAttrs(ctx, slog.LevelInfo, "an operator restarts this node")
 	n.restart()
@@ -235,6 +236,6 @@ func checkStartFiles(next *config.Loaded) error {
 			return fmt.Errorf("read encryption_key_file: %w", err)
 		}
 	}
-	_, err := openCertificate(next.TLSCertFile, next.TLSKeyFile, slog.New(slog.DiscardHandler))
+	_, err := certfile.Open(next.TLSCertFile, next.TLSKeyFile, slog.New(slog.DiscardHandler))
 	return err
 }

@@ -15,6 +15,7 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/node/config"
+	"grange/internal/node/datadir"
 )
 
 // member is a node of a cluster under test.
@@ -525,7 +526,7 @@ func TestANodeThatLostItsDiskGetsEverythingBack(t *testing.T) {
 	a.healthy(t)
 
 	must(t, b.stop())
-	disks, err := KnownDisks(b.settings.DataDir)
+	disks, err := datadir.KnownDisks(b.settings.DataDir)
 	if err != nil || len(disks) != 1 {
 		t.Fatalf("disks: got %v, %v", disks, err)
 	}
@@ -533,10 +534,10 @@ func TestANodeThatLostItsDiskGetsEverythingBack(t *testing.T) {
 	if err := refused(t, b.settings); !isDiskError(err) {
 		t.Errorf("a start without the disk: got %v", err)
 	}
-	if _, err := ForgetDisk(b.settings.DataDir, "another"); err == nil {
+	if _, err := datadir.ForgetDisk(b.settings.DataDir, "another"); err == nil {
 		t.Error("a disk that nobody knows was forgotten")
 	}
-	if _, err := ForgetDisk(b.settings.DataDir, disks[0].ID); err != nil {
+	if _, err := datadir.ForgetDisk(b.settings.DataDir, disks[0].ID); err != nil {
 		t.Fatal(err)
 	}
 	b.restart(t)

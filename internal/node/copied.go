@@ -2,14 +2,11 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
 	"strings"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"grange/internal/admin"
 	"grange/internal/lib/id"
@@ -17,37 +14,14 @@ import (
 
 const copiedLookEvery = 2 * time.Second
 
-// keyFileMark names the file of the node's key on its file system: the number of its inode, and when it was made. A
-// copy of the data directory has a file of its own, and so another mark, wherever it comes from: a backup, another
-// disk, another machine. It is empty where the file system does not tell when files were made.
-func (d *dataDir) keyFileMark() string {
-	var s unix.Statx_t
-	err := unix.Statx(unix.AT_FDCWD, d.file(keyName), unix.AT_SYMLINK_NOFOLLOW, unix.STATX_INO|unix.STATX_BTIME, &s)
-	if err != nil || s.Mask&unix.STATX_BTIME == 0 || s.Btime.Sec == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%d-%d.%09d", s.Ino, s.Btime.Sec, s.Btime.Nsec)
-}
-
-func (d *dataDir) rememberKeyFile() error {
-	d.changes.Lock()
-	defer d.changes.Unlock()
-	mark := d.keyFileMark()
-	if mark == d.identity.KeyFile {
-		return nil
-	}
-	d.identity.KeyFile = mark
-	return d.save()
-}
-
 // trustDirectory remembers the directory as it is, so that a later copy of it is noticed. One that is a copy itself is
 // trusted only when the others know nothing newer of this node: until then it takes part in no decision
 // (raftgroup/core, "Rolled back").
 func (n *node) trustDirectory(ctx context.Context) error {
-	if n.dir.copied {
+	if n.dir.Copied {
 		n.log.LogAttrs(ctx, slog.LevelWarn,
 			"the data directory was copied: this node waits until the others confirm that it is up to date",
-			slog.String("data_dir", n.dir.path))
+			slog.String("data_dir", n.dir.Path))
 		tick := time.NewTicker(copiedLookEvery)
 		defer tick.Stop()
 		for len(n.awaited(ctx)) > 0 {
@@ -61,7 +35,7 @@ func (n *node) trustDirectory(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return nil
 	}
-	return n.dir.rememberKeyFile()
+	return n.dir.RememberKeyFile()
 }
 
 // awaited are the nodes that must answer before this one takes part in the decisions of all its groups.

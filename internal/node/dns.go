@@ -26,7 +26,7 @@ import (
 func (n *node) openDNS(ctx context.Context) error {
 	n.providers = n.newDNSProviders()
 	n.dns = dnszone.New(dnszone.Options{
-		Catalog: n.catalog, People: n.people, Node: n.dir.node.String(), Profile: n.dnsProfile(),
+		Catalog: n.catalog, People: n.people, Node: n.dir.Node.String(), Profile: n.dnsProfile(),
 		Serves: n.c.DNSListen != config.Off, Addresses: n.dnsAddresses, MailRecords: n.mta.DNSRecords,
 		Gateway:    n.c.Gateway,
 		AtProvider: n.providers.Covers,

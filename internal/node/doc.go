@@ -9,16 +9,4 @@
 // What clients find at a node is a list of services (service.go). They open, serve, drain and stop alike.
 //
 // What the parts tell by their events becomes logs and metrics here.
-//
-// # The data directory
-//
-//	lock            held by the running process (flock)
-//	node-key        the node's Ed25519 private key, PKCS #8 in PEM; its SHA-256 names the node
-//	identity.json   format, node, cluster, and the block directories that belong to the node
-//	admin-token     bearer token of the admin API
-//	runtime.json    where the running node can be reached; for the commands
-//	meta/           the metadata (package kv)
-//	blocks/         the content of large objects, unless block_dirs names other directories (package block/disk)
-//
-// A directory that is foreign, newer, or has lost a part is refused with a [DirError]: one line that says what to do.
 package node

@@ -117,7 +117,7 @@ func (n *node) groupEvents() raftgroup.Events {
 			n.room.Wrote(bytes)
 			if sync {
 				n.metrics.commits.Observe(took.Seconds())
-				n.syncs.took(took)
+				n.syncs.Observe(took)
 			}
 		},
 	}
@@ -127,7 +127,7 @@ func (n *node) diskEvents() disk.Events {
 	return disk.Events{
 		Corrupt: func(e *disk.CorruptError) {
 			n.tell(troubleCorruptBlock, "block is corrupt", slog.Any("error", e))
-			n.suspect(n.dir.node, e.Address)
+			n.suspect(n.dir.Node, e.Address)
 		},
 		ReadOnly: func(d disk.Disk, err error) {
 			n.tell(troubleDiskReadOnly, "block directory takes no more writes",

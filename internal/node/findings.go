@@ -19,7 +19,7 @@ import (
 // new to say gets a source of its own here. A text is a clause: "the disk is full".
 func (n *node) findings(now time.Time) (all []admin.Finding) {
 	for _, source := range []func(time.Time) []admin.Finding{
-		n.metaFindings, n.diskFindings, n.roomFindings, n.groupFindings, n.pastFindings, n.workerFindings, n.cert.findings,
+		n.metaFindings, n.diskFindings, n.roomFindings, n.groupFindings, n.pastFindings, n.workerFindings, n.certificateFileFindings,
 		n.configCopy.findings, n.listenerFindings,
 		n.clockFindings, n.lineFindings, n.placeFindings, n.mailFindings,
 		n.refusals.findings, n.troubles.findings, n.inboundFindings, n.keyFindings, n.keyWatch.findings,
@@ -63,15 +63,15 @@ func (n *node) roomFindings(time.Time) (all []admin.Finding) {
 	switch n.room.Level() {
 	case diskspace.Enough:
 	case diskspace.Full:
-		all = append(all, admin.Found(admin.Degraded, "disk-full.data", n.dir.path).About(n.dir.path).Advise("do.add-disk"))
+		all = append(all, admin.Found(admin.Degraded, "disk-full.data", n.dir.Path).About(n.dir.Path).Advise("do.add-disk"))
 	case diskspace.Halted, diskspace.Deaf:
-		all = append(all, admin.Found(admin.Degraded, "disk-full.halted", n.dir.path).About(n.dir.path).
+		all = append(all, admin.Found(admin.Degraded, "disk-full.halted", n.dir.Path).About(n.dir.Path).
 			Advise("do.free", phrase.Bytes(n.room.Wanted())))
 	}
 	for _, d := range n.blocks.Stats() {
 		subject, said := d.Disk.Path, false
-		if diskspace.FileSystemOf(d.Disk.Path) == diskspace.FileSystemOf(n.dir.path) { // one disk is one trouble
-			subject, said = n.dir.path, n.room.IsFull()
+		if diskspace.FileSystemOf(d.Disk.Path) == diskspace.FileSystemOf(n.dir.Path) { // one disk is one trouble
+			subject, said = n.dir.Path, n.room.IsFull()
 		}
 		if d.State == disk.StateFull && !said {
 			all = append(all, admin.Found(admin.Degraded, "disk-full", d.Disk.Path).About(subject).Advise("do.add-disk"))

@@ -13,6 +13,7 @@ import (
 
 	"grange/internal/lib/admission"
 	"grange/internal/lib/quorum"
+	"grange/internal/netx/certfile"
 	"grange/internal/netx/longpoll"
 )
 
@@ -48,20 +49,20 @@ func newFrontend(s service, l net.Listener, log *slog.Logger) *frontend {
 }
 
 // serve begins to answer clients, over TLS if there is a certificate and the service wants it.
-func (f *frontend) serve(cert *certificate) {
+func (f *frontend) serve(cert *certfile.Pair) {
 	f.server = f.start(f)
 	var c *tls.Config
 	switch {
 	case f.tlsConfig != nil:
 		c = f.tlsConfig()
 	case f.tls && cert != nil:
-		c = &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: cert.get}
+		c = &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: cert.Get}
 	}
 	go func() { f.done <- f.server.Serve(f.listener, c) }()
 }
 
 // url is where clients on this machine reach the service.
-func (f *frontend) url(cert *certificate) string {
+func (f *frontend) url(cert *certfile.Pair) string {
 	scheme := f.scheme
 	if f.tls && cert != nil || f.tlsConfig != nil {
 		scheme += "s"

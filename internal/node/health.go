@@ -171,14 +171,14 @@ func (m *expulsionWatch) met(other id.Node, err error) {
 // else accepts it.
 func (m *expulsionWatch) expelled() bool {
 	s := m.n.members.State()
-	_, listed := s.Nodes[m.n.dir.node]
+	_, listed := s.Nodes[m.n.dir.Node]
 	m.mu.Lock()
 	m.mu.listed = m.mu.listed || listed // a newcomer's catalog may be a moment behind
-	gone, refused := m.mu.listed && !listed || s.Expelled(m.n.dir.node), len(m.mu.refused) > 0
+	gone, refused := m.mu.listed && !listed || s.Expelled(m.n.dir.Node), len(m.mu.refused) > 0
 	m.mu.Unlock()
 	out := gone || refused
 	for other := range s.Nodes {
-		out = out && (gone || other == m.n.dir.node || !m.n.rpc.Up(other))
+		out = out && (gone || other == m.n.dir.Node || !m.n.rpc.Up(other))
 	}
 	m.out.Store(out)
 	return out

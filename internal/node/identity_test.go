@@ -8,9 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"grange/internal/cluster/block/disk"
+	"grange/internal/node/datadir"
 )
 
 func must(t *testing.T, err error) {
@@ -21,12 +20,12 @@ func must(t *testing.T, err error) {
 }
 
 // editIdentity changes identity.json of a node that is down.
-func editIdentity(t *testing.T, dir string, change func(*identity)) {
+func editIdentity(t *testing.T, dir string, change func(*datadir.Identity)) {
 	t.Helper()
-	path := filepath.Join(dir, identityName)
+	path := filepath.Join(dir, datadir.IdentityName)
 	raw, err := os.ReadFile(path)
 	must(t, err)
-	var i identity
+	var i datadir.Identity
 	must(t, json.Unmarshal(raw, &i))
 	change(&i)
 	raw, err = json.Marshal(i)
@@ -43,13 +42,13 @@ func TestADirectoryThatIsNotThisNodesIsRefused(t *testing.T) {
 		want  string // part of the one line
 	}{
 		"a newer format": {func(t *testing.T, dir, _ string) {
-			editIdentity(t, dir, func(i *identity) { i.Format = 99 })
+			editIdentity(t, dir, func(i *datadir.Identity) { i.Format = 99 })
 		}, "start it with the newer grange"},
 		"a damaged identity": {func(t *testing.T, dir, _ string) {
-			must(t, os.WriteFile(filepath.Join(dir, identityName), []byte("{"), 0o600))
+			must(t, os.WriteFile(filepath.Join(dir, datadir.IdentityName), []byte("{"), 0o600))
 		}, "damaged identity.json"},
 		"no identity but data": {func(t *testing.T, dir, _ string) {
-			must(t, os.Remove(filepath.Join(dir, identityName)))
+			must(t, os.Remove(filepath.Join(dir, datadir.IdentityName)))
 		}, "holds data but no identity.json"},
 		"somebody else's files": {func(t *testing.T, dir, _ string) {
 			must(t, os.RemoveAll(dir))
@@ -57,35 +56,35 @@ func TestADirectoryThatIsNotThisNodesIsRefused(t *testing.T) {
 			must(t, os.WriteFile(filepath.Join(dir, "thesis.doc"), nil, 0o600))
 		}, "thesis.doc"},
 		"the key of another node": {func(t *testing.T, dir, other string) {
-			must(t, os.Rename(filepath.Join(other, keyName), filepath.Join(dir, keyName)))
+			must(t, os.Rename(filepath.Join(other, datadir.KeyName), filepath.Join(dir, datadir.KeyName)))
 		}, "restore the key"},
 		"no key": {func(t *testing.T, dir, _ string) {
-			must(t, os.Remove(filepath.Join(dir, keyName)))
+			must(t, os.Remove(filepath.Join(dir, datadir.KeyName)))
 		}, "no readable node-key"},
 		"no metadata": {func(t *testing.T, dir, _ string) {
-			must(t, os.RemoveAll(filepath.Join(dir, metaName)))
+			must(t, os.RemoveAll(filepath.Join(dir, datadir.MetaName)))
 		}, "lost its metadata"},
 		"empty metadata": {func(t *testing.T, dir, _ string) {
-			must(t, os.RemoveAll(filepath.Join(dir, metaName)))
-			must(t, os.Mkdir(filepath.Join(dir, metaName), 0o700))
+			must(t, os.RemoveAll(filepath.Join(dir, datadir.MetaName)))
+			must(t, os.Mkdir(filepath.Join(dir, datadir.MetaName), 0o700))
 		}, "mount the disk that holds it"},
 		"the metadata of another node": {func(t *testing.T, dir, other string) {
-			must(t, os.RemoveAll(filepath.Join(dir, metaName)))
-			must(t, os.Rename(filepath.Join(other, metaName), filepath.Join(dir, metaName)))
+			must(t, os.RemoveAll(filepath.Join(dir, datadir.MetaName)))
+			must(t, os.Rename(filepath.Join(other, datadir.MetaName), filepath.Join(dir, datadir.MetaName)))
 		}, "mount the right disk"},
 		"another cluster": {func(t *testing.T, dir, _ string) {
-			editIdentity(t, dir, func(i *identity) { i.Cluster = strings.Repeat("1", 32) })
+			editIdentity(t, dir, func(i *datadir.Identity) { i.Cluster = strings.Repeat("1", 32) })
 		}, "belongs to cluster"},
 		"no blocks": {func(t *testing.T, dir, _ string) {
-			must(t, os.RemoveAll(filepath.Join(dir, blocksName)))
+			must(t, os.RemoveAll(filepath.Join(dir, datadir.BlocksName)))
 		}, "mount it"},
 		"empty blocks": {func(t *testing.T, dir, _ string) {
-			must(t, os.RemoveAll(filepath.Join(dir, blocksName)))
-			must(t, os.Mkdir(filepath.Join(dir, blocksName), 0o700))
+			must(t, os.RemoveAll(filepath.Join(dir, datadir.BlocksName)))
+			must(t, os.Mkdir(filepath.Join(dir, datadir.BlocksName), 0o700))
 		}, "mount it"},
 		"the blocks of another node": {func(t *testing.T, dir, other string) {
-			must(t, os.RemoveAll(filepath.Join(dir, blocksName)))
-			must(t, os.Rename(filepath.Join(other, blocksName), filepath.Join(dir, blocksName)))
+			must(t, os.RemoveAll(filepath.Join(dir, datadir.BlocksName)))
+			must(t, os.Rename(filepath.Join(other, datadir.BlocksName), filepath.Join(dir, datadir.BlocksName)))
 		}, "belongs to node"},
 	}
 	for name, tc := range cases {
@@ -110,10 +109,10 @@ func TestADirectoryInUseIsRefused(t *testing.T) {
 	l := settings(t, t.TempDir())
 	start(t, l)
 	err := refused(t, l)
-	if e, ok := errors.AsType[*DirError](err); !ok || !strings.Contains(e.Reason, "in use") {
+	if e, ok := errors.AsType[*datadir.Error](err); !ok || !strings.Contains(e.Reason, "in use") {
 		t.Errorf("got %v", err)
 	}
-	if _, err := OpenOffline(l.DataDir); !strings.Contains(err.Error(), "in use") {
+	if _, err := datadir.OpenOffline(l.DataDir); !strings.Contains(err.Error(), "in use") {
 		t.Errorf("inspect: got %v", err)
 	}
 }
@@ -123,38 +122,38 @@ func TestAFirstStartThatWasCutShortIsTakenUpAgain(t *testing.T) {
 	t.Parallel()
 	cases := map[string]func(t *testing.T, dir string){
 		"after the key": func(t *testing.T, dir string) {
-			for _, name := range []string{identityName, metaName, blocksName} {
+			for _, name := range []string{datadir.IdentityName, datadir.MetaName, datadir.BlocksName} {
 				must(t, os.RemoveAll(filepath.Join(dir, name)))
 			}
 		},
 		"after the identity": func(t *testing.T, dir string) {
-			editIdentity(t, dir, func(i *identity) { i.Ready, i.Cluster, i.Disks = false, "", nil })
-			must(t, os.RemoveAll(filepath.Join(dir, metaName)))
-			must(t, os.RemoveAll(filepath.Join(dir, blocksName)))
+			editIdentity(t, dir, func(i *datadir.Identity) { i.Ready, i.Cluster, i.Disks = false, "", nil })
+			must(t, os.RemoveAll(filepath.Join(dir, datadir.MetaName)))
+			must(t, os.RemoveAll(filepath.Join(dir, datadir.BlocksName)))
 		},
 		"after the cluster was made": func(t *testing.T, dir string) {
-			editIdentity(t, dir, func(i *identity) { i.Ready, i.Cluster, i.Disks = false, "", nil })
-			must(t, os.RemoveAll(filepath.Join(dir, blocksName)))
+			editIdentity(t, dir, func(i *datadir.Identity) { i.Ready, i.Cluster, i.Disks = false, "", nil })
+			must(t, os.RemoveAll(filepath.Join(dir, datadir.BlocksName)))
 		},
 		"at the very end": func(t *testing.T, dir string) {
-			editIdentity(t, dir, func(i *identity) { i.Ready, i.Disks = false, nil })
+			editIdentity(t, dir, func(i *datadir.Identity) { i.Ready, i.Disks = false, nil })
 		},
 		"while a file was written": func(t *testing.T, dir string) {
-			must(t, os.WriteFile(filepath.Join(dir, temporaryPrefix+identityName+"-1"), []byte("{"), 0o600))
+			must(t, os.WriteFile(filepath.Join(dir, ".new-"+datadir.IdentityName+"-1"), []byte("{"), 0o600))
 		},
 	}
 	for name, spoil := range cases {
 		t.Run(name, func(t *testing.T) {
 			l := settings(t, t.TempDir())
 			must(t, start(t, l).stop())
-			key, err := os.ReadFile(filepath.Join(l.DataDir, keyName))
+			key, err := os.ReadFile(filepath.Join(l.DataDir, datadir.KeyName))
 			must(t, err)
 			spoil(t, l.DataDir)
 			r := start(t, l)
 			if buckets, err := r.client(t, l).Buckets(t.Context(), ""); err != nil || len(buckets) != 1 {
 				t.Errorf("buckets: got %v, %v", buckets, err)
 			}
-			if again, err := os.ReadFile(filepath.Join(l.DataDir, keyName)); err != nil || string(again) != string(key) {
+			if again, err := os.ReadFile(filepath.Join(l.DataDir, datadir.KeyName)); err != nil || string(again) != string(key) {
 				t.Errorf("the node has another key (%v)", err)
 			}
 			must(t, r.stop())
@@ -180,40 +179,4 @@ func TestSeveralBlockDirectoriesAreAllMissed(t *testing.T) {
 func isDiskError(err error) bool {
 	_, ok := errors.AsType[*disk.DirError](err)
 	return ok
-}
-
-func TestAFileIsWrittenWholeOrNotAtAll(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "file")
-	must(t, writeFile(path, []byte("first"), 0o600))
-	must(t, os.Chmod(filepath.Dir(path), 0o500))
-	if os.Getuid() != 0 { // root may write anywhere
-		if err := writeFile(path, []byte("second"), 0o600); err == nil {
-			t.Error("a directory that cannot be written to was written to")
-		}
-	}
-	must(t, os.Chmod(filepath.Dir(path), 0o700))
-	must(t, writeFile(path, []byte("third"), 0o640))
-	entries, err := os.ReadDir(filepath.Dir(path))
-	must(t, err)
-	raw, err := os.ReadFile(path)
-	if err != nil || string(raw) != "third" || len(entries) != 1 {
-		t.Errorf("got %q, %v, %d files", raw, err, len(entries))
-	}
-	if err := makeDir(path); err == nil {
-		t.Error("a file was taken for a directory")
-	}
-}
-
-func TestAClosedDirectoryIsFreeThoughAChildStillHoldsItsDescriptors(t *testing.T) {
-	path := t.TempDir()
-	d, err := openDataDir(path, nil)
-	must(t, err)
-	child, err := unix.Dup(int(d.lock.Fd()))
-	must(t, err)
-	defer func() { _ = unix.Close(child) }()
-	must(t, d.close())
-
-	again, err := openDataDir(path, nil)
-	must(t, err)
-	must(t, again.close())
 }

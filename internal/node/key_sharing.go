@@ -18,9 +18,11 @@ import (
 	"grange/internal/cluster/membership"
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
+	"grange/internal/lib/atomicfile"
 	"grange/internal/lib/id"
 	"grange/internal/lib/seal"
 	"grange/internal/node/config"
+	"grange/internal/node/datadir"
 )
 
 // KeyFileName is what a key file in config.Loaded.KeyDir is called.
@@ -52,7 +54,7 @@ func (n *node) releaseKeys(ctx context.Context, to id.Node, a membership.Applica
 		return nil, membership.ErrWaiting // the audit log is not open, and the applicant asks again
 	}
 	entry := audit.Entry{Action: audit.MachineGivenKeys, Name: a.Name, Detail: to.String()}
-	if err := n.people.AuditLog().Record(ctx, people.Actor{Name: "node " + n.dir.node.Short()}, entry); err != nil {
+	if err := n.people.AuditLog().Record(ctx, people.Actor{Name: "node " + n.dir.Node.Short()}, entry); err != nil {
 		n.log.LogAttrs(ctx, slog.LevelWarn, "the encryption keys are not sent yet: the audit log cannot be written",
 			slog.String("node", to.Short()), slog.Any("error", err))
 		return nil, membership.ErrWaiting
@@ -72,8 +74,8 @@ func (n *node) awaitsKeyFile() bool {
 	if _, err := os.Lstat(n.c.EncryptionKeyFile); n.c.Join == "" || !errors.Is(err, fs.ErrNotExist) {
 		return false
 	}
-	var known identity
-	raw, err := os.ReadFile(filepath.Join(n.c.DataDir, identityName))
+	var known datadir.Identity
+	raw, err := os.ReadFile(filepath.Join(n.c.DataDir, datadir.IdentityName))
 	return errors.Is(err, fs.ErrNotExist) || err == nil && json.Unmarshal(raw, &known) == nil && known.Cluster == ""
 }
 
@@ -103,12 +105,12 @@ func (n *node) storeKeys(text []byte) (string, error) {
 		return "", err
 	}
 	if old, err := os.ReadFile(path); !errors.Is(err, fs.ErrNotExist) && !bytes.Equal(old, text) {
-		path += "-" + n.dir.node.Short() // the file is that of another cluster's node on this machine
+		path += "-" + n.dir.Node.Short() // the file is that of another cluster's node on this machine
 	}
-	if err := makeDir(filepath.Dir(path)); err != nil {
+	if err := atomicfile.MakeDir(filepath.Dir(path)); err != nil {
 		return "", err
 	}
-	return path, writeFile(path, text, 0o600)
+	return path, atomicfile.Write(path, text, 0o600)
 }
 
 // takeWelcome stores the keys and the cluster-wide settings of a welcome, and reports whether the node has to start

@@ -10,6 +10,7 @@ import (
 	"grange/internal/admin"
 	"grange/internal/cluster/membership"
 	"grange/internal/lib/format"
+	"grange/internal/node/datadir"
 )
 
 func (m *member) setShareKey(t *testing.T, value string) {
@@ -31,10 +32,10 @@ func TestKeysGoOnlyToAnAcceptedNodeThatHasItsInvitationAndNeverRan(t *testing.T)
 		return token
 	}
 	token, other := invite(), invite()
-	data, err := openDataDir(filepath.Join(dir, "b"), nil)
+	data, err := datadir.Open(filepath.Join(dir, "b"), nil)
 	must(t, err)
-	key, err := data.readKey()
-	must(t, errors.Join(err, data.close()))
+	key, err := data.ReadKey()
+	must(t, errors.Join(err, data.Close()))
 	asks := func(when string, with membership.Token, want string) {
 		t.Helper()
 		var w membership.Welcome
@@ -58,14 +59,14 @@ func TestKeysGoOnlyToAnAcceptedNodeThatHasItsInvitationAndNeverRan(t *testing.T)
 	asks("while keys are not shared", token, refusal)
 	a.setShareKey(t, "true")
 	asks("before it is accepted", token, "waits")
-	_, err = a.api.Accept(t.Context(), data.node.String())
+	_, err = a.api.Accept(t.Context(), data.Node.String())
 	must(t, err)
 	asks("with another invitation", other, refusal)
 	a.setShareKey(t, "false")
 	asks("after sharing was turned off", token, refusal)
 	a.setShareKey(t, "true")
 
-	l := settings(t, data.path, "HOME="+home, "GRANGE_JOIN="+token.String())
+	l := settings(t, data.Path, "HOME="+home, "GRANGE_JOIN="+token.String())
 	if err := refused(t, l); !errors.Is(err, ErrRestart) {
 		t.Fatalf("the node that joins: %v", err)
 	}
@@ -88,13 +89,13 @@ func TestKeysGoOnlyToAnAcceptedNodeThatHasItsInvitationAndNeverRan(t *testing.T)
 
 	text, err := os.ReadFile(l.EncryptionKeyFile)
 	must(t, err)
-	for _, secret := range []string{strings.TrimSpace(string(text)), firstMaster, plainKey} {
-		if where := fileWith(t, data.path, secret); where != "" {
+	for _, secret := range []string{strings.TrimSpace(string(text)), firstMaster, datadir.PlainKey} {
+		if where := fileWith(t, data.Path, secret); where != "" {
 			t.Errorf("a secret is in %s", where)
 		}
 	}
 	journal, err := a.api.Journal(t.Context(), "", 10)
-	if err != nil || len(journal.Entries) != 1 || journal.Entries[0].Detail != data.node.String() {
+	if err != nil || len(journal.Entries) != 1 || journal.Entries[0].Detail != data.Node.String() {
 		t.Errorf("the audit log: %+v, %v", journal, err)
 	}
 }

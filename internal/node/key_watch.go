@@ -13,6 +13,7 @@ import (
 	"grange/internal/admin"
 	"grange/internal/lib/seal"
 	"grange/internal/lib/textfile"
+	"grange/internal/node/datadir"
 )
 
 const (
@@ -70,7 +71,7 @@ func readKeyFileState(path string) *keyFileState {
 		return &keyFileState{err: err}
 	}
 	ring, err := seal.ParseRing(text)
-	return &keyFileState{keys: keyIDs(ring), err: err}
+	return &keyFileState{keys: datadir.KeyIDs(ring), err: err}
 }
 
 // scanSecrets counts the secrets of the catalog that this node cannot decrypt, if the catalog has changed.
@@ -86,7 +87,7 @@ func (w *keyWatch) scanSecrets(ctx context.Context) {
 		w.n.log.LogAttrs(ctx, slog.LevelWarn, "the catalog's secrets cannot be listed", slog.Any("error", err))
 		return
 	}
-	now, own := &secretsState{revision: revision, at: time.Now(), total: total}, keyIDs(w.n.ring)
+	now, own := &secretsState{revision: revision, at: time.Now(), total: total}, datadir.KeyIDs(w.n.ring)
 	for key, count := range counts {
 		if !slices.Contains(own, key.String()) {
 			now.unreadable += count
@@ -118,7 +119,7 @@ func (w *keyWatch) findings(time.Time) (all []admin.Finding) {
 		all = append(all, admin.Found(state, "secrets-unreadable", s.unreadable, s.total,
 			strings.Join(s.missingKeys, ", ")).Advise("do.same-key"))
 	}
-	file, loaded := w.file.Load(), keyIDs(w.n.ring)
+	file, loaded := w.file.Load(), datadir.KeyIDs(w.n.ring)
 	switch {
 	case file == nil || slices.Equal(file.keys, loaded):
 	case file.err != nil:
@@ -140,9 +141,9 @@ func isAboutFirstKey(f admin.Finding) bool {
 
 // lacksNeededKey reports whether a list of keys lacks one that the node has loaded and that may still be in use.
 func (w *keyWatch) lacksNeededKey(keys []string) bool {
-	needed := keyIDs(w.n.ring)
+	needed := datadir.KeyIDs(w.n.ring)
 	record, err := readRotation(w.n.catalog.View())
-	if err == nil && record != nil && record.Epochs[w.n.dir.node.String()] == w.n.dir.keyEpoch() {
+	if err == nil && record != nil && record.Epochs[w.n.dir.Node.String()] == w.n.dir.KeyEpoch() {
 		needed = needed[:1]
 	}
 	return slices.ContainsFunc(needed, func(key string) bool { return !slices.Contains(keys, key) })

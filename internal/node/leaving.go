@@ -54,7 +54,7 @@ func (c clusterAPI) mayGo(ctx context.Context, s *membership.State, n id.Node) e
 		if f.Node != n || l.Holds(n) {
 			continue
 		}
-		working := slices.ContainsFunc(unprovenFor(&l, f), func(h id.Node) bool { return h == c.n.dir.node || c.n.rpc.Up(h) })
+		working := slices.ContainsFunc(unprovenFor(&l, f), func(h id.Node) bool { return h == c.n.dir.Node || c.n.rpc.Up(h) })
 		if !working && len(l.Awaited(n)) == 0 {
 			return nil
 		}

@@ -12,7 +12,7 @@ func (n *node) mailTLS() *tls.Config {
 	case n.c.MailByACME():
 		return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: n.mailCertificate}
 	case n.cert != nil:
-		return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: n.cert.get}
+		return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: n.cert.Get}
 	}
 	return nil
 }

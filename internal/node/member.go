@@ -13,8 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/store"
-
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/clock"
 	"grange/internal/cluster/diskspace"
@@ -27,8 +25,10 @@ import (
 	"grange/internal/lib/id"
 	"grange/internal/lib/textfile"
 	"grange/internal/node/config"
+	"grange/internal/node/datadir"
 	"grange/internal/raft/raftgroup"
 	"grange/internal/raft/raftgroup/core"
+	"grange/internal/store"
 )
 
 // replicaHere is the number of the first replica of each group.
@@ -39,7 +39,7 @@ func (n *node) joinCluster(ctx context.Context) error {
 	if n.c.Join == "" {
 		return nil
 	}
-	own, member := n.dir.cluster()
+	own, member := n.dir.Cluster()
 	text, err := n.readToken(member)
 	if err != nil || text == "" {
 		return err
@@ -52,13 +52,13 @@ func (n *node) joinCluster(ctx context.Context) error {
 		if own == token.Cluster {
 			return nil // joined at an earlier start; the unit file may keep the token
 		}
-		return &DirError{
-			n.dir.path, "belongs to another cluster than the invitation",
+		return &datadir.Error{
+			n.dir.Path, "belongs to another cluster than the invitation",
 			"start without --join, or name an empty directory with --data-dir",
 		}
 	}
 	n.log.LogAttrs(ctx, slog.LevelInfo, "joining a cluster", slog.Any("through", token.Addresses),
-		slog.String("node", n.dir.node.String()),
+		slog.String("node", n.dir.Node.String()),
 		slog.String("address", n.endpoint.Address()))
 	_, noPlace := n.placeForKeys()
 	w, err := n.askToJoin(ctx, token, membership.Applicant{
@@ -77,7 +77,7 @@ func (n *node) joinCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := n.dir.joined(w); err != nil {
+	if err := n.dir.Joined(w); err != nil {
 		return err
 	}
 	if restart {
@@ -126,31 +126,31 @@ func (n *node) configuredRole() layout.Role {
 
 // startGroups runs the host of the groups, with the system group.
 func (n *node) startGroups(ctx context.Context) error {
-	n.members = membership.NewDirectory(n.dir.node, func() catalog.View { return n.catalog.View() }, n.dir.identity.Peers)
+	n.members = membership.NewDirectory(n.dir.Node, func() catalog.View { return n.catalog.View() }, n.dir.Identity.Peers)
 	n.shortages = diskspace.NewCluster(diskspace.ClusterOptions{
-		Self: n.dir.node, Local: n.room, Members: n.members, Network: n.rpc, BlocksFull: n.takesNoContent, Logger: n.log,
+		Self: n.dir.Node, Local: n.room, Members: n.members, Network: n.rpc, BlocksFull: n.takesNoContent, Logger: n.log,
 		Groups: func() *raftgroup.Host { return n.groups },
 	})
 	n.clocks = clock.New(clock.Options{
-		Self: n.dir.node, Members: n.members, Caller: n.rpc, Local: store.HeldBack(time.Now, time.Now),
+		Self: n.dir.Node, Members: n.members, Caller: n.rpc, Local: store.HeldBack(time.Now, time.Now),
 	})
 	n.groups = raftgroup.NewHost(raftgroup.Options{
 		Clock: n.clocks.CommandTime, Admits: n.admits,
-		Store: n.meta, Node: n.dir.node, Transport: n.rpc, Router: n.members, Caller: n.rpc, StreamCaller: n.rpc,
+		Store: n.meta, Node: n.dir.Node, Transport: n.rpc, Router: n.members, Caller: n.rpc, StreamCaller: n.rpc,
 		HasRoom: n.room.HasSpace, Shortage: n.shortages,
 		Reads:  readModes[n.c.Reads],
-		Logger: n.log, Events: n.groupEvents(), Core: core.Config{Copied: n.dir.copied},
+		Logger: n.log, Events: n.groupEvents(), Core: core.Config{Copied: n.dir.Copied},
 	})
 	n.catalog = catalog.NewClient(replica.Guard(n.groups, n.quorum), n.meta, replica.Fence)
 	if n.ring != nil {
 		n.catalog.SetSecrets(n.ring)
 	}
 	n.rolledBack = recovery.NewRollbacks(recovery.RollbackOptions{
-		Self: n.dir.node, Catalog: n.catalog, Members: n.members, Caller: n.rpc, Logger: n.log,
-		SystemReplica: n.dir.systemReplica, Rejoined: n.dir.joined,
+		Self: n.dir.Node, Catalog: n.catalog, Members: n.members, Caller: n.rpc, Logger: n.log,
+		SystemReplica: n.dir.SystemReplica, Rejoined: n.dir.Joined,
 	})
 	n.recovery = recovery.NewCoordinator(recovery.Options{
-		Self: n.dir.node, Store: n.meta, Groups: n.groups, Catalog: n.catalog, Members: n.members, Network: n.rpc,
+		Self: n.dir.Node, Store: n.meta, Groups: n.groups, Catalog: n.catalog, Members: n.members, Network: n.rpc,
 		Freshness: n.upToDate, Restart: n.restartSoon, Logger: n.log,
 	})
 	if err := n.openSystemGroup(); err != nil {
@@ -166,7 +166,7 @@ func (n *node) startGroups(ctx context.Context) error {
 	n.run("how old this node's state is", func(ctx context.Context) error { return n.upToDate.Run(ctx, n.groups) })
 	n.run("majority of the groups", n.watchQuorum)
 	n.run("full disks", n.shortages.Run)
-	known, ok := n.dir.cluster()
+	known, ok := n.dir.Cluster()
 	if !ok {
 		return nil
 	}
@@ -175,7 +175,7 @@ func (n *node) startGroups(ctx context.Context) error {
 	case err != nil:
 		return err
 	case stored.ID != known:
-		return n.dir.join(stored.ID) // says that the metadata is that of another cluster
+		return n.dir.Join(stored.ID) // says that the metadata is that of another cluster
 	}
 	return n.startTransport(known)
 }
@@ -184,10 +184,10 @@ func (n *node) startGroups(ctx context.Context) error {
 func (n *node) openSystemGroup() error {
 	g := raftgroup.GroupConfig{
 		ID: id.SystemGroup, StateMachine: catalog.NewMachine(raftgroup.StateSpace(id.SystemGroup)),
-		Replica: n.dir.systemReplica(),
+		Replica: n.dir.SystemReplica(),
 	}
 	if g.Replica == 0 {
-		g.Members = []raftgroup.Member{{Replica: replicaHere, Node: n.dir.node}}
+		g.Members = []raftgroup.Member{{Replica: replicaHere, Node: n.dir.Node}}
 	}
 	return n.groups.AddGroup(g)
 }
@@ -195,7 +195,7 @@ func (n *node) openSystemGroup() error {
 // enterCluster makes the cluster, or meets the one that this node is a member of, and opens its groups of which it has
 // a replica.
 func (n *node) enterCluster(ctx context.Context) (err error) {
-	if _, ok := n.dir.cluster(); ok {
+	if _, ok := n.dir.Cluster(); ok {
 		n.awaitIntroduction(ctx)
 		err = n.awaitCatalog(ctx)
 	} else {
@@ -217,7 +217,8 @@ func (n *node) enterCluster(ctx context.Context) (err error) {
 	n.members.Watch(n.followNames)
 	n.run("directory of the cluster", n.members.Run)
 	driver := membership.NewDriver(membership.DriverOptions{
-		Self: n.dir.node, Groups: n.groups, Catalog: n.catalog, Directory: n.members, Led: n.askLed, Logger: n.log,
+		Self: n.dir.Node, Groups: n.groups, Catalog: n.catalog, Directory: n.members, Logger: n.log,
+		Led: func(ctx context.Context, who id.Node) (int, error) { return membership.AskLed(ctx, n.rpc, who) },
 	})
 	n.driver.Store(driver)
 	n.run("membership of the groups", driver.Run)
@@ -229,11 +230,11 @@ func (n *node) enterCluster(ctx context.Context) (err error) {
 // makeCluster makes a cluster of this node alone, or meets the one that was made at a start that did not come to its
 // end.
 func (n *node) makeCluster(ctx context.Context) (err error) {
-	first := catalog.Node{ID: n.dir.node, Zone: n.c.Zone, Address: n.endpoint.Address(), Version: Version()}
+	first := catalog.Node{ID: n.dir.Node, Zone: n.c.Zone, Address: n.endpoint.Address(), Version: Version()}
 	if n.cluster, err = n.catalog.Init(ctx, catalog.InitOptions{First: first}); err != nil {
 		return err
 	}
-	if err := n.dir.join(n.cluster.ID); err != nil {
+	if err := n.dir.Join(n.cluster.ID); err != nil {
 		return err
 	}
 	return n.startTransport(n.cluster.ID)
@@ -296,7 +297,7 @@ func (n *node) awaitCatalog(ctx context.Context) (err error) {
 			told = time.Now()
 			n.state.Store(&errNoCatalog)
 			n.log.LogAttrs(ctx, slog.LevelWarn, "waiting for the cluster to send its catalog",
-				slog.String("cluster", n.dir.identity.Cluster))
+				slog.String("cluster", n.dir.Identity.Cluster))
 		}
 	}
 }
@@ -338,7 +339,7 @@ func (n *node) openGroups(s *membership.State) {
 		err := n.openGroup(g)
 		if g.ID == id.SystemGroup && errors.Is(err, core.ErrRemoved) {
 			// the others went on without this node, and may take it back
-			n.rolledBack.Add(g.ID, max(n.dir.systemReplica(), replicaHere))
+			n.rolledBack.Add(g.ID, max(n.dir.SystemReplica(), replicaHere))
 		}
 		if err != nil && !errors.Is(err, raftgroup.ErrLeaving) && !errors.Is(err, core.ErrRemoved) {
 			n.cannotOpen(g.ID, err)
@@ -380,14 +381,14 @@ func (n *node) openGroup(g catalog.Group) error {
 		}
 		return err
 	}
-	i := slices.IndexFunc(g.Members, func(m catalog.Member) bool { return m.Node == n.dir.node })
+	i := slices.IndexFunc(g.Members, func(m catalog.Member) bool { return m.Node == n.dir.Node })
 	if i < 0 {
 		return nil
 	}
 	own := g.Members[i].Replica
 	c := raftgroup.GroupConfig{ID: g.ID, StateMachine: n.indexMachine(g.ID), Replica: own}
 	if own == replicaHere && len(g.Members) == 1 {
-		c.Members = []raftgroup.Member{{Replica: own, Node: n.dir.node}} // nobody else can tell this replica who is a member
+		c.Members = []raftgroup.Member{{Replica: own, Node: n.dir.Node}} // nobody else can tell this replica who is a member
 	}
 	return n.groups.AddGroup(c)
 }
@@ -396,7 +397,7 @@ func (n *node) openGroup(g catalog.Group) error {
 func (n *node) diskCapacity() (total int64) {
 	dirs := n.c.BlockDirs
 	if len(dirs) == 0 {
-		dirs = []config.BlockDir{{Path: n.dir.path}}
+		dirs = []config.BlockDir{{Path: n.dir.Path}}
 	}
 	for _, d := range dirs {
 		total += cmp.Or(int64(d.Capacity), diskspace.FileSystemSize(d.Path))
@@ -435,13 +436,13 @@ func (n *node) updateSelf(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	known, err := v.Node(n.dir.node)
+	known, err := v.Node(n.dir.Node)
 	if err != nil {
 		return err
 	}
 	address := new(n.endpoint.Address())
 	if known.Address != *address || known.Version != Version() || known.Format != format.Current {
-		err := n.catalog.UpdateNode(ctx, n.dir.node, catalog.NodeUpdate{
+		err := n.catalog.UpdateNode(ctx, n.dir.Node, catalog.NodeUpdate{
 			Address: address, Version: new(Version()), Format: new(format.Current),
 		})
 		if err != nil {
@@ -454,7 +455,7 @@ func (n *node) updateSelf(ctx context.Context) error {
 	if known.Name != "" {
 		return nil
 	}
-	_, err = n.catalog.NameNodeFirst(ctx, n.dir.node, n.proposedName())
+	_, err = n.catalog.NameNodeFirst(ctx, n.dir.Node, n.proposedName())
 	if errors.Is(err, format.ErrNotYet) {
 		return nil // followNames says when
 	}
@@ -463,13 +464,13 @@ func (n *node) updateSelf(ctx context.Context) error {
 
 // takeRole gives the first node of a cluster its role; others wait for an administrator to apply the layout.
 func (n *node) takeRole(ctx context.Context) error {
-	if n.dir.identity.Replica > 0 {
+	if n.dir.Identity.Replica > 0 {
 		return nil
 	}
 	if err := n.members.Refresh(); err != nil {
 		return err
 	}
-	return membership.FirstLayout(ctx, n.catalog, n.members.State(), n.dir.node, n.configuredRole())
+	return membership.FirstLayout(ctx, n.catalog, n.members.State(), n.dir.Node, n.configuredRole())
 }
 
 // indexMachine is the state machine of an index group, which tells what changes to those who wait for it.

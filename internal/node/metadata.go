@@ -16,6 +16,7 @@ import (
 	"grange/internal/cluster/recovery"
 	"grange/internal/lib/id"
 	"grange/internal/lib/kv"
+	"grange/internal/node/datadir"
 )
 
 const (
@@ -27,16 +28,16 @@ const (
 
 // openMeta opens the metadata, as soon as its disk has the room that this takes.
 func (n *node) openMeta(ctx context.Context) error {
-	path := n.dir.file(metaName)
+	path := n.dir.File(datadir.MetaName)
 	touched := recovery.LastTouched(path)
 	if err := os.MkdirAll(path, 0o700); err != nil {
-		return &DirError{path, "cannot be made (" + err.Error() + ")", "check the disk and the rights of its directory"}
+		return &datadir.Error{path, "cannot be made (" + err.Error() + ")", "check the disk and the rights of its directory"}
 	}
 	memTable := n.budget.memTable
 	if u, err := vfs.Default.GetDiskUsage(path); err == nil {
 		memTable = diskspace.MemTableFor(memTable, u.TotalBytes)
 	}
-	if err := closeDir(path); err != nil {
+	if err := datadir.MakePrivate(path); err != nil {
 		return err
 	}
 	n.room = diskspace.NewMonitor(path, int64(n.c.ReserveSpace), memTable, n.log)
@@ -45,10 +46,10 @@ func (n *node) openMeta(ctx context.Context) error {
 	}
 	db, err := n.openStore(ctx, path, kv.Options{
 		FS: n.room.FS(n.ended.Done()), CacheBytes: n.budget.metaCache, MemTableBytes: memTable,
-		MustExist: n.dir.identity.Ready || n.dir.identity.Replica > 0, Logger: n.log, Events: n.metaEvents(),
+		MustExist: n.dir.Identity.Ready || n.dir.Identity.Replica > 0, Logger: n.log, Events: n.metaEvents(),
 	})
 	if errors.Is(err, kv.ErrMissing) {
-		return &DirError{
+		return &datadir.Error{
 			path, "is empty but held this node's metadata",
 			"mount the disk that holds it, or restore it from a backup",
 		}
@@ -166,14 +167,14 @@ var ownerKey = kv.NodeSpace().Key([]byte{'i'})
 func (n *node) checkMeta() error {
 	owner, err := n.meta.Get(ownerKey)
 	switch {
-	case err == nil && id.Node(owner) == n.dir.node:
+	case err == nil && id.Node(owner) == n.dir.Node:
 		return nil
 	case err == nil:
-		return &DirError{n.dir.path, fmt.Sprintf("belongs to node %s, but its metadata to node %s", n.dir.node,
+		return &datadir.Error{n.dir.Path, fmt.Sprintf("belongs to node %s, but its metadata to node %s", n.dir.Node,
 			id.Node(owner)), "mount the right disk"}
 	case !errors.Is(err, kv.ErrNotFound):
 		return err
 	}
 	b := n.meta.NewWriteBatch()
-	return errors.Join(b.Set(ownerKey, n.dir.node[:]), b.Commit(true), b.Close())
+	return errors.Join(b.Set(ownerKey, n.dir.Node[:]), b.Commit(true), b.Close())
 }

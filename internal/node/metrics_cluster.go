@@ -62,7 +62,7 @@ func (c collector) collectCluster(out chan<- prometheus.Metric) {
 	s := c.n.members.State()
 	capacity := map[string]int64{}
 	for _, n := range s.Nodes {
-		set(descNode, boolean(n.ID == c.n.dir.node || c.n.rpc.Up(n.ID)), n.ID.String(), n.Zone)
+		set(descNode, boolean(n.ID == c.n.dir.Node || c.n.rpc.Up(n.ID)), n.ID.String(), n.Zone)
 		capacity[n.Zone] += n.Capacity
 	}
 	for zone, total := range capacity {

@@ -24,7 +24,7 @@ import (
 func (n *node) openMTA(context.Context) error {
 	o := mta.Options{
 		Store: n.store, Catalog: n.catalog, People: n.people, Mailboxes: n.mailboxes, Spool: n.spool, Now: n.clocks.NowOrLocal,
-		Logger: n.log, Node: n.dir.node.String(), Host: n.c.MailHost, MessageBytes: int64(n.c.MailMessageSize),
+		Logger: n.log, Node: n.dir.Node.String(), Host: n.c.MailHost, MessageBytes: int64(n.c.MailMessageSize),
 		Network: outbound.Network{
 			DNS: resolver.Resolver{Server: n.c.MailResolver}, Private: config.Networks(n.c.MailPrivateTargets),
 			Own: n.ownNetworks,

@@ -29,7 +29,7 @@ func (n *node) followNames(s *membership.State) {
 	}
 	n.names.plain.Store(&plain)
 	n.names.withID.Store(&withID)
-	if own, ok := s.Nodes[n.dir.node]; ok && own.Name == "" && s.Cluster.Format >= format.Two {
+	if own, ok := s.Nodes[n.dir.Node]; ok && own.Name == "" && s.Cluster.Format >= format.Two {
 		n.endpoint.MarkChanged()
 	}
 }

@@ -15,7 +15,7 @@ func (n *node) tellNewBuckets(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	name, said := access.NewBucketsOfNode(n.dir.node), access.NewBuckets(n.c.NewBuckets)
+	name, said := access.NewBucketsOfNode(n.dir.Node), access.NewBuckets(n.c.NewBuckets)
 	told, err := access.ToldNewBuckets(v, name)
 	if err != nil || told == said {
 		return err
@@ -33,7 +33,7 @@ func (n *node) tellNewBuckets(ctx context.Context) error {
 	}
 	for i := range nodes {
 		if other, err := access.ToldNewBuckets(v, access.NewBucketsOfNode(nodes[i].ID)); err == nil &&
-			other == access.ClosedBuckets && nodes[i].ID != n.dir.node {
+			other == access.ClosedBuckets && nodes[i].ID != n.dir.Node {
 			n.log.LogAttrs(ctx, slog.LevelWarn,
 				`new buckets stay closed: this node's settings say s3.new_buckets = "open", those of another say "closed"`,
 				slog.String("node", nodes[i].ID.String()))

@@ -55,8 +55,10 @@ import (
 	"grange/internal/mail/mailbox"
 	"grange/internal/mail/mailbox/junk"
 	"grange/internal/mail/mta"
+	"grange/internal/netx/certfile"
 	"grange/internal/netx/portmap"
 	"grange/internal/node/config"
+	"grange/internal/node/datadir"
 	"grange/internal/ops/alert"
 	"grange/internal/ops/timeseries"
 	"grange/internal/raft/raftgroup"
@@ -76,7 +78,7 @@ type Options struct {
 	// AskToken, if it is set, asks a person for the token of an invitation.
 	AskToken func() (string, error)
 	// Ready, if it is set, is called when requests are served.
-	Ready func(Runtime)
+	Ready func(datadir.Runtime)
 }
 
 // ErrRestart is the cause with which the context of [Run] ends when the process goes on as another one afterwards, and
@@ -99,15 +101,15 @@ type node struct {
 	started time.Time
 	limit   int64 // of memory
 
-	dir        *dataDir
+	dir        *datadir.Dir
 	token      string
-	cert       *certificate // nil: none
-	frontends  []*frontend  // of the services, in their order
+	cert       *certfile.Pair // nil: none
+	frontends  []*frontend    // of the services, in their order
 	adminAPI   adminAPI
 	meta       *kv.DB
 	room       *diskspace.Monitor
 	shortages  *diskspace.Cluster
-	syncs      syncPace
+	syncs      membership.SyncLatency
 	rpc        *relay.Network
 	endpoint   *discovery.Endpoint
 	recovery   *recovery.Coordinator
@@ -138,7 +140,7 @@ type node struct {
 	remote     *remote.Client
 	driver     atomic.Pointer[membership.Driver] // nil until this node is in the cluster
 	repair     atomic.Pointer[repair.Repair]
-	rumours    *rumours
+	suspects   *repair.Reporter
 	changes    *watch.Hub
 	replicas   *replica.Groups
 	store      *store.Store
@@ -320,19 +322,19 @@ func (n *node) close() error {
 }
 
 func (n *node) openDataDir(context.Context) (err error) {
-	if n.dir, err = openDataDir(n.c.DataDir, n.ring); err != nil {
+	if n.dir, err = datadir.Open(n.c.DataDir, n.ring); err != nil {
 		return err
 	}
-	n.later(n.dir.close)
+	n.later(n.dir.Close)
 	if err := n.backups.removeScratch(); err != nil {
 		return fmt.Errorf("remove the scratch store of an interrupted restore: %w", err)
 	}
-	n.token, err = n.dir.ensureToken(n.o.Loaded)
+	n.token, err = n.dir.EnsureToken(n.o.Loaded)
 	return err
 }
 
 func (n *node) openListeners(ctx context.Context) (err error) {
-	if n.cert, err = openCertificate(n.c.TLSCertFile, n.c.TLSKeyFile, n.log); err != nil {
+	if n.cert, err = certfile.Open(n.c.TLSCertFile, n.c.TLSKeyFile, n.log); err != nil {
 		return err
 	}
 	if err := n.openServices(ctx); err != nil {
@@ -346,11 +348,11 @@ func (n *node) openListeners(ctx context.Context) (err error) {
 		return err
 	}
 	// On a full disk the file of an earlier start has to do.
-	if err := n.dir.writeRuntime(n.runtime()); err != nil {
+	if err := n.dir.WriteRuntime(n.runtime()); err != nil {
 		n.log.LogAttrs(ctx, slog.LevelDebug, "runtime.json could not be written yet", slog.Any("error", err))
 	}
 	n.later(func() error {
-		if err := os.Remove(n.dir.file(runtimeName)); !errors.Is(err, fs.ErrNotExist) {
+		if err := os.Remove(n.dir.File(datadir.RuntimeName)); !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		return nil
@@ -359,12 +361,12 @@ func (n *node) openListeners(ctx context.Context) (err error) {
 }
 
 func (n *node) openBlocks(ctx context.Context) (err error) {
-	expected, err := n.dir.expectedDisks()
+	expected, err := n.dir.ExpectedDisks()
 	if err != nil {
 		return err
 	}
 	o := disk.Options{
-		FS: n.room.FS(n.ended.Done()), Node: n.dir.node, Cluster: n.cluster.ID, Expected: expected,
+		FS: n.room.FS(n.ended.Done()), Node: n.dir.Node, Cluster: n.cluster.ID, Expected: expected,
 		ReserveBytes: int64(n.c.ReserveSpace), QueueBytes: n.budget.blockQueue,
 		Compression: disk.Compression(n.c.Compression),
 		Logger:      n.log, Events: n.diskEvents(),
@@ -373,16 +375,16 @@ func (n *node) openBlocks(ctx context.Context) (err error) {
 		o.Dirs = append(o.Dirs, disk.DirOptions{Path: d.Path, CapacityBytes: int64(d.Capacity)})
 	}
 	if len(o.Dirs) == 0 {
-		o.Dirs = []disk.DirOptions{{Path: n.dir.file(blocksName), CapacityBytes: n.roomInTrust()}}
+		o.Dirs = []disk.DirOptions{{Path: n.dir.File(datadir.BlocksName), CapacityBytes: n.roomInTrust()}}
 	}
 	for i, d := range o.Dirs {
-		if err := closeDir(d.Path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := datadir.MakePrivate(d.Path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		if err := n.awaitRoom(ctx, d.Path, func() int64 { return blocksToOpen }); err != nil {
 			return err
 		}
-		if diskspace.FileSystemOf(d.Path) == diskspace.FileSystemOf(n.dir.path) {
+		if diskspace.FileSystemOf(d.Path) == diskspace.FileSystemOf(n.dir.Path) {
 			o.Dirs[i].OthersBytes = n.room.DatabaseReserve()
 		}
 	}
@@ -414,8 +416,8 @@ func (n *node) isShort() bool {
 // firstStart makes the key and the bucket of the environment, once, and then lets the data directory be complete.
 func (n *node) firstStart(ctx context.Context) error {
 	f := n.o.Loaded.FirstStart
-	made := !n.dir.identity.Ready && len(n.members.State().Nodes) <= 1
-	if !n.dir.identity.Ready && f.AccessKey != "" {
+	made := !n.dir.Identity.Ready && len(n.members.State().Nodes) <= 1
+	if !n.dir.Identity.Ready && f.AccessKey != "" {
 		first := catalog.FirstStart{KeyID: f.AccessKey, Secret: f.SecretKey, Bucket: f.Bucket}
 		before, err := n.catalog.EnsureKeyAndBucket(ctx, first)
 		if err == nil && f.Bucket != "" && (made || !before) { // else its account may have closed it since
@@ -427,7 +429,7 @@ func (n *node) firstStart(ctx context.Context) error {
 		n.log.LogAttrs(ctx, slog.LevelInfo, "first start: made the key and the bucket of the environment",
 			slog.String("access_key", f.AccessKey), slog.String("bucket", f.Bucket))
 	}
-	if !n.dir.identity.Ready && f.AdminPerson != "" {
+	if !n.dir.Identity.Ready && f.AdminPerson != "" {
 		made, err := n.people.EnsureAdministrator(ctx, f.AdminPerson, f.AdminPassword)
 		if err != nil {
 			return fmt.Errorf("make the person of GRANGE_ADMIN_PERSON: %w", err)
@@ -437,16 +439,16 @@ func (n *node) firstStart(ctx context.Context) error {
 				slog.String("person", f.AdminPerson))
 		}
 	}
-	if doubt := capacityDoubt(int64(n.c.Capacity), n.diskCapacity()); doubt != "" && !n.dir.identity.Ready {
+	if doubt := capacityDoubt(int64(n.c.Capacity), n.diskCapacity()); doubt != "" && !n.dir.Identity.Ready {
 		n.log.LogAttrs(ctx, slog.LevelWarn, "the capacity may be wrong: check --capacity", slog.String("doubt", doubt))
 	}
-	if err := n.dir.remember(n.blocks.Disks()); err != nil {
+	if err := n.dir.Remember(n.blocks.Disks()); err != nil {
 		return err
 	}
 	if made { // a start that was refused says only why
 		n.log.LogAttrs(ctx, slog.LevelInfo,
 			"first start: made a new, empty store, since nothing was in the data directory; is its disk mounted?",
-			slog.String("data_dir", n.dir.path))
+			slog.String("data_dir", n.dir.Path))
 	}
 	return nil
 }
@@ -456,7 +458,7 @@ func (n *node) serve(ctx context.Context) error {
 	n.openAdminAPI()
 	n.serveServices(false)
 	r := n.runtime()
-	if err := n.dir.writeRuntime(r); err != nil {
+	if err := n.dir.WriteRuntime(r); err != nil {
 		return err
 	}
 	n.state.Store(nil)
@@ -473,18 +475,18 @@ func (n *node) serve(ctx context.Context) error {
 }
 
 // runtime is where this node can be reached.
-func (n *node) runtime() Runtime {
+func (n *node) runtime() datadir.Runtime {
 	urls := map[string]string{}
 	for _, f := range n.frontends {
 		urls[f.name] = f.url(n.cert)
 	}
-	return Runtime{Admin: urls["admin"], S3: urls["s3"], Services: urls, PID: os.Getpid(), Started: n.started.UTC()}
+	return datadir.Runtime{Admin: urls["admin"], S3: urls["s3"], Services: urls, PID: os.Getpid(), Started: n.started.UTC()}
 }
 
 // announce tells everyone who waits that requests are served.
-func (n *node) announce(ctx context.Context, r Runtime) {
+func (n *node) announce(ctx context.Context, r datadir.Runtime) {
 	attrs := []slog.Attr{
-		slog.String("version", Version()), slog.String("node", n.dir.node.String()), slog.String("data_dir", n.dir.path),
+		slog.String("version", Version()), slog.String("node", n.dir.Node.String()), slog.String("data_dir", n.dir.Path),
 	}
 	for _, f := range n.frontends {
 		attrs = append(attrs, slog.String(f.name, r.Services[f.name]))

@@ -18,6 +18,7 @@ import (
 	"grange/internal/admin"
 	"grange/internal/netx/s3sign"
 	"grange/internal/node/config"
+	"grange/internal/node/datadir"
 )
 
 const (
@@ -42,7 +43,7 @@ func settings(t *testing.T, dataDir string, more ...string) *config.Loaded {
 
 // running is a node that a test started.
 type running struct {
-	Runtime
+	datadir.Runtime
 	log  *bytes.Buffer // to be read after stop
 	stop func() error  // asks it to stop, and waits
 	ask  func()        // only asks
@@ -53,10 +54,10 @@ func start(t *testing.T, l *config.Loaded) *running {
 	t.Helper()
 	r := &running{log: &bytes.Buffer{}}
 	ctx, cancel := context.WithCancel(context.Background())
-	ready, done := make(chan Runtime, 1), make(chan error, 1)
+	ready, done := make(chan datadir.Runtime, 1), make(chan error, 1)
 	go func() {
 		done <- Run(ctx, Options{
-			Loaded: l, Logger: slog.New(slog.NewTextHandler(r.log, nil)), Ready: func(r Runtime) { ready <- r },
+			Loaded: l, Logger: slog.New(slog.NewTextHandler(r.log, nil)), Ready: func(r datadir.Runtime) { ready <- r },
 		})
 	}()
 	stopped := false
@@ -84,7 +85,7 @@ func refused(t *testing.T, l *config.Loaded) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	err := Run(ctx, Options{Loaded: l, Ready: func(Runtime) { t.Error("the node started"); cancel() }})
+	err := Run(ctx, Options{Loaded: l, Ready: func(datadir.Runtime) { t.Error("the node started"); cancel() }})
 	if err == nil {
 		t.Fatal("got no error")
 	}
@@ -130,7 +131,7 @@ func (r *running) send(t *testing.T, method, link string, body io.Reader, size i
 
 func (r *running) client(t *testing.T, l *config.Loaded) *admin.Client {
 	t.Helper()
-	token, err := ReadToken(l)
+	token, err := datadir.ReadToken(l)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -148,13 +149,13 @@ func TestANodeServesAndStopsAndComesBackTheSame(t *testing.T) {
 	if err != nil || len(before.Groups) != 17 || len(before.Disks) != 1 || len(before.Problems) != 0 {
 		t.Errorf("status: got %+v, %v", before, err)
 	}
-	if seen, err := ReadRuntime(l.DataDir); err != nil || seen.S3 != r.S3 || seen.PID != os.Getpid() {
+	if seen, err := datadir.ReadRuntime(l.DataDir); err != nil || seen.S3 != r.S3 || seen.PID != os.Getpid() {
 		t.Errorf("runtime: got %+v, %v", seen, err)
 	}
 	if err := r.stop(); err != nil {
 		t.Fatalf("stop: %v", err)
 	}
-	if _, err := ReadRuntime(l.DataDir); !errors.Is(err, ErrNotRunning) {
+	if _, err := datadir.ReadRuntime(l.DataDir); !errors.Is(err, datadir.ErrNotRunning) {
 		t.Errorf("runtime after the stop: got %v", err)
 	}
 	r = start(t, l)
@@ -288,11 +289,11 @@ func TestATakenPortIsToldWithTheFlag(t *testing.T) {
 func TestTheTokenIsMadeOnceAndKeptFromOthers(t *testing.T) {
 	l := settings(t, t.TempDir())
 	first := start(t, l)
-	token, err := ReadToken(l)
+	token, err := datadir.ReadToken(l)
 	if err != nil {
 		t.Fatal(err)
 	}
-	info, err := os.Stat(filepath.Join(l.DataDir, tokenName))
+	info, err := os.Stat(filepath.Join(l.DataDir, datadir.TokenName))
 	if err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("mode: got %v, %v", info.Mode(), err)
 	}
@@ -303,11 +304,11 @@ func TestTheTokenIsMadeOnceAndKeptFromOthers(t *testing.T) {
 		t.Error("a secret is in the log")
 	}
 	start(t, l)
-	if again, err := ReadToken(l); err != nil || again != token {
+	if again, err := datadir.ReadToken(l); err != nil || again != token {
 		t.Errorf("got another token, %v", err)
 	}
 	l.AdminToken = "of the environment"
-	if again, err := ReadToken(l); err != nil || again != l.AdminToken {
+	if again, err := datadir.ReadToken(l); err != nil || again != l.AdminToken {
 		t.Errorf("got %q, %v, want that of the environment", again, err)
 	}
 }

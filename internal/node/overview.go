@@ -22,7 +22,7 @@ func (n *node) overviewHandlers() map[string]transport.Handler {
 
 // callOverview calls one of the overviewHandlers, here or elsewhere. It does not wait for a node that is down.
 func (n *node) callOverview(ctx context.Context, to id.Node, method string, request []byte) ([]byte, error) {
-	if to == n.dir.node {
+	if to == n.dir.Node {
 		return n.overviewHandlers()[method](ctx, to, request)
 	}
 	if !n.rpc.Up(to) {
@@ -89,7 +89,7 @@ func (n *node) workersAt(ctx context.Context, name string, o admin.WorkerOrder) 
 
 // listCertificates lists the operator's own certificate, and those by ACME.
 func (n *node) listCertificates(ctx context.Context) (all []admin.Certificate, err error) {
-	if own := n.cert.present(); own != nil && own.Leaf != nil {
+	if own := n.cert.Present(); own != nil && own.Leaf != nil {
 		all = append(all, admin.Certificate{Name: strings.Join(own.Leaf.DNSNames, ", "), Own: true, Ends: own.Leaf.NotAfter})
 	}
 	ordered, err := n.certificates.List(ctx)

@@ -22,6 +22,7 @@ import (
 	"grange/internal/admin"
 	"grange/internal/lib/panics/panicstest"
 	"grange/internal/node/config"
+	"grange/internal/node/datadir"
 )
 
 const (
@@ -176,7 +177,7 @@ func awaitTrue(t *testing.T, what string, holds func() bool) {
 func TestNodeSurvivesAPanicInEachFrontendAndWorker(t *testing.T) {
 	r, l := startWithAllServices(t)
 	c := r.client(t, l)
-	token, err := ReadToken(l)
+	token, err := datadir.ReadToken(l)
 	must(t, err)
 	const form = "application/x-www-form-urlencoded"
 	const autoconfig = "/mail/config-v1.1.xml?emailaddress=ada@example.org"

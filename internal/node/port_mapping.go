@@ -28,7 +28,7 @@ func (n *node) startPortMapping(context.Context) error {
 	}
 	router, _ := netip.ParseAddr(n.c.Router) // empty, or checked with the settings
 	n.portMapper = portmap.New(portmap.Options{
-		Protocol: portmap.Protocol(n.c.PortMapping), Router: router, Ports: n.portsToMap(), Owner: n.dir.node[:],
+		Protocol: portmap.Protocol(n.c.PortMapping), Router: router, Ports: n.portsToMap(), Owner: n.dir.Node[:],
 		Logger: n.log,
 	})
 	n.run("port mapping", restartAfterPanic("port mapping", func(ctx context.Context) error {

@@ -54,7 +54,7 @@ func (n *node) sampleGroup(g catalog.Group) quorum.Sample {
 			continue
 		}
 		sample.Voters++
-		if m.Node == n.dir.node || n.rpc.Up(m.Node) {
+		if m.Node == n.dir.Node || n.rpc.Up(m.Node) {
 			sample.Reachable++
 		}
 	}

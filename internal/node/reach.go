@@ -46,7 +46,7 @@ func (r *reachability) start(ctx context.Context) error {
 	r.scanAddresses(ctx)
 	offers := r.offers()
 	o := reach.Options{
-		Self: n.dir.node, Key: n.cluster.ID, Direct: n.rpc.Direct(), Relayed: n.rpc,
+		Self: n.dir.Node, Key: n.cluster.ID, Direct: n.rpc.Direct(), Relayed: n.rpc,
 		Members: r.members, Remembered: r.readReports(ctx),
 		Local: func() reach.Local { return r.local(offers) }, Changed: r.logChanges,
 	}
@@ -93,7 +93,7 @@ func (r *reachability) state() reach.NodeState {
 		return reach.Unhealthy
 	}
 	// A drained node has the role of a gateway, but is about to be turned off, unless it was set up as one.
-	self := r.n.members.State().Nodes[r.n.dir.node]
+	self := r.n.members.State().Nodes[r.n.dir.Node]
 	if self.Capacity == 0 && !self.Witness && self.Proposed == nil && !r.n.c.Gateway {
 		return reach.Draining
 	}
@@ -128,14 +128,14 @@ func presentOrProposedZone(n catalog.Node) string {
 // public.stop_delay, while they are still served here. A restart keeps the sockets open and does not wait.
 func (r *reachability) withdraw(ctx context.Context, restart bool) {
 	n, before := r.n, r.Snapshot()
-	if len(before.Node(n.dir.node).Addresses) == 0 {
+	if len(before.Node(n.dir.Node).Addresses) == 0 {
 		return
 	}
 	telling, cancel := context.WithTimeout(context.WithoutCancel(ctx), syncTimeout)
 	defer cancel()
 	r.monitor.Load().Withdraw(telling)
 	delay := n.c.PublicStopDelay
-	if restart || delay == 0 || n.ended.Err() != nil || !before.CanReplace(n.dir.node, "dns") {
+	if restart || delay == 0 || n.ended.Err() != nil || !before.CanReplace(n.dir.Node, "dns") {
 		return
 	}
 	n.log.LogAttrs(ctx, slog.LevelInfo, "node has left DNS, and serves until cached answers have expired",

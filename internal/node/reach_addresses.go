@@ -15,6 +15,7 @@ import (
 
 	"grange/internal/cluster/discovery"
 	"grange/internal/cluster/reach"
+	"grange/internal/lib/atomicfile"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
 	"grange/internal/node/config"
@@ -179,13 +180,13 @@ func (r *reachability) writeReports(reports map[id.Node]reach.Report) error {
 	if err != nil {
 		return err
 	}
-	return writeFile(r.n.dir.file(reportsName), raw, 0o600)
+	return atomicfile.Write(r.n.dir.File(reportsName), raw, 0o600)
 }
 
 // readReports returns nothing if the file is missing or unreadable: the reports are exchanged again anyway.
 func (r *reachability) readReports(ctx context.Context) map[id.Node]reach.Report {
 	var stored storedReports
-	raw, err := os.ReadFile(r.n.dir.file(reportsName))
+	raw, err := os.ReadFile(r.n.dir.File(reportsName))
 	if err == nil {
 		err = json.Unmarshal(raw, &stored)
 	}

@@ -139,7 +139,7 @@ func (r *reachability) closedPorts(a reach.AddressReport) (ports []string) {
 // findings tell of this node's ports that are not reached.
 func (r *reachability) findings(time.Time) (all []admin.Finding) {
 	s := r.Snapshot()
-	for _, a := range s.Node(r.n.dir.node).Addresses {
+	for _, a := range s.Node(r.n.dir.Node).Addresses {
 		ports, ip := strings.Join(r.closedPorts(a), ", "), a.IP.String()
 		switch {
 		case ports == "":
@@ -152,7 +152,7 @@ func (r *reachability) findings(time.Time) (all []admin.Finding) {
 		}
 	}
 	servesDNS := slices.ContainsFunc(r.offers(), func(o reach.Offer) bool { return o.Service == "dns" })
-	if servesDNS && s.Node(r.n.dir.node).State == reach.Serving && len(s.Known()) == 0 {
+	if servesDNS && s.Node(r.n.dir.Node).State == reach.Serving && len(s.Known()) == 0 {
 		all = append(all, admin.Found(admin.Healthy, "no-public-address").Advise("do.set-public-address"))
 	}
 	return all
@@ -169,7 +169,7 @@ func (r *reachability) logChanges(before, after reach.Snapshot) {
 			slog.Any("addresses", published(after)))
 	}
 	closed := func(s reach.Snapshot) (all []string) {
-		for _, a := range s.Node(r.n.dir.node).Addresses {
+		for _, a := range s.Node(r.n.dir.Node).Addresses {
 			if ports := r.closedPorts(a); len(ports) > 0 {
 				all = append(all, fmt.Sprintf("%s: %s", a.IP, strings.Join(ports, " ")))
 			}
@@ -215,7 +215,7 @@ func (c reachCollector) Collect(out chan<- prometheus.Metric) {
 			set(descPublished, slices.Contains(published, a.IP), n.ID.Short(), n.Zone, a.IP.String())
 		}
 	}
-	for _, a := range s.Node(c.r.n.dir.node).Addresses {
+	for _, a := range s.Node(c.r.n.dir.Node).Addresses {
 		for _, p := range a.Ports {
 			if p.State == reach.Reached || p.State == reach.Unreached {
 				set(descPublicPort, p.State == reach.Reached, a.IP.String(), p.Service, strconv.Itoa(int(p.Port)),

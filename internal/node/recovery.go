@@ -89,7 +89,7 @@ func (c clusterAPI) Recover(ctx context.Context, lost []string) (admin.Recovery,
 
 // applyRecovery carries out an approved recovery plan, before any group is opened.
 func (n *node) applyRecovery(ctx context.Context) error {
-	return recovery.Apply(ctx, n.meta, n.dir.node, n.log)
+	return recovery.Apply(ctx, n.meta, n.dir.Node, n.log)
 }
 
 // restartSoon restarts the node after a second, so that the answer to the current call is sent first.

@@ -3,29 +3,19 @@ package node
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"grange/internal/admin"
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/membership"
 	"grange/internal/identity/people"
+	"grange/internal/lib/atomicfile"
 	"grange/internal/lib/textfile"
 	"grange/internal/node/config"
+	"grange/internal/node/datadir"
 	"grange/internal/store"
-)
-
-// A package starts the node when it is installed, so a machine that is to join has made a store of its own by then.
-// That store is moved into a folder of the data directory, and nothing of it is deleted.
-const (
-	// replaceMarkName holds the name of that folder from the decision until the move is complete.
-	replaceMarkName = ".replace-store"
-	replacedPrefix  = ".unused-store-"
 )
 
 // ReplaceStore implements admin.Configuration.
@@ -53,12 +43,12 @@ func (c configAPI) ReplaceStore(ctx context.Context) error {
 		return &admin.Error{Code: admin.InUse, Message: "this node cannot join another cluster, since " + use +
 			": stop it, and start it with an empty data directory"}
 	}
-	folder := replacedPrefix + strings.ToLower(rand.Text()[:8])
-	if err := writeFile(n.dir.file(replaceMarkName), []byte(folder), 0o600); err != nil {
+	folder := datadir.ReplacedPrefix + strings.ToLower(rand.Text()[:8])
+	if err := atomicfile.Write(n.dir.File(datadir.ReplaceMarkName), []byte(folder), 0o600); err != nil {
 		return fmt.Errorf("mark the store as unused: %w", err)
 	}
 	n.log.LogAttrs(ctx, slog.LevelWarn, "the unused store is set aside, to join another cluster",
-		slog.String("folder", n.dir.file(folder)))
+		slog.String("folder", n.dir.File(folder)))
 	n.restart()
 	return nil
 }
@@ -102,36 +92,4 @@ func (n *node) storeUse(ctx context.Context) (string, error) {
 		return nil
 	})
 	return use, err
-}
-
-// setStoreAside carries out what ReplaceStore decided. It may be interrupted at any point, and goes on at the next
-// start. The caller holds the directory's lock.
-func setStoreAside(dir string) error {
-	mark := filepath.Join(dir, replaceMarkName)
-	name, err := os.ReadFile(mark)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	folder := filepath.Join(dir, filepath.Base(string(name)))
-	if err := makeDir(folder); err != nil {
-		return err
-	}
-	for _, entry := range []string{
-		metaName, blocksName, backupsName, keyName, runtimeName, config.ClusterCopyName, identityName,
-	} {
-		err := os.Rename(filepath.Join(dir, entry), filepath.Join(folder, entry))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	if err := errors.Join(syncDir(folder), syncDir(dir)); err != nil {
-		return err
-	}
-	if err := os.Remove(mark); err != nil {
-		return err
-	}
-	return syncDir(dir)
 }

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"grange/internal/node/datadir"
 )
 
 func TestAnUnusedStoreIsSetAsideWholeAlsoAfterACrash(t *testing.T) {
@@ -13,10 +15,10 @@ func TestAnUnusedStoreIsSetAsideWholeAlsoAfterACrash(t *testing.T) {
 	r := start(t, l)
 	before, err := r.client(t, l).Status(t.Context())
 	must(t, errors.Join(err, r.stop()))
-	folder := filepath.Join(dir, replacedPrefix+"test")
-	must(t, os.WriteFile(filepath.Join(dir, replaceMarkName), []byte(filepath.Base(folder)), 0o600))
+	folder := filepath.Join(dir, datadir.ReplacedPrefix+"test")
+	must(t, os.WriteFile(filepath.Join(dir, datadir.ReplaceMarkName), []byte(filepath.Base(folder)), 0o600))
 	must(t, os.Mkdir(folder, 0o700))
-	must(t, os.Rename(filepath.Join(dir, metaName), filepath.Join(folder, metaName))) // here the power failed
+	must(t, os.Rename(filepath.Join(dir, datadir.MetaName), filepath.Join(folder, datadir.MetaName))) // here the power failed
 
 	after, err := start(t, l).client(t, l).Status(t.Context())
 	if err != nil || after.Cluster == before.Cluster || after.Node == before.Node {

@@ -16,6 +16,7 @@ import (
 	"grange/internal/cluster/reach"
 	"grange/internal/cluster/recovery"
 	"grange/internal/lib/id"
+	"grange/internal/node/datadir"
 	"grange/internal/raft/raftgroup/grouppb"
 	"grange/internal/raft/transport"
 	tlsnet "grange/internal/raft/transport/tls"
@@ -55,10 +56,10 @@ func (m *member) modified(t *testing.T, to *member) *impostor {
 			must(t, err)
 		}
 	}
-	d, err := OpenOffline(m.settings.DataDir)
+	d, err := datadir.OpenOffline(m.settings.DataDir)
 	must(t, err)
-	cluster, _ := d.dir.cluster()
-	key, err := d.dir.readKey()
+	cluster, _ := d.dir.Cluster()
+	key, err := d.dir.ReadKey()
 	must(t, err)
 	must(t, d.Close())
 	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")

@@ -16,6 +16,7 @@ import (
 	"grange/internal/lib/id"
 	"grange/internal/lib/phrase"
 	"grange/internal/lib/worker"
+	"grange/internal/node/datadir"
 	"grange/internal/store"
 	"grange/internal/store/record"
 )
@@ -76,7 +77,7 @@ type keyRotation struct {
 
 func (n *node) rotationTask() worker.Spec {
 	interval := rotationInterval
-	if len(keyIDs(n.ring)) > 1 {
+	if len(datadir.KeyIDs(n.ring)) > 1 {
 		interval = rotationActiveInterval
 	}
 	return worker.Spec{
@@ -192,7 +193,7 @@ func (n *node) addEncryptionStatus(s *admin.Status, members memberSettings) {
 		s.Warnings = append(s.Warnings, admin.Found(admin.Healthy, "not-encrypted").Advise("do.set-key-file"))
 		return
 	}
-	keys := keyIDs(n.ring)
+	keys := datadir.KeyIDs(n.ring)
 	s.Encryption = &admin.Encryption{Key: keys[0], OtherKeys: keys[1:]}
 	epochs, silent, different := members.keyEpochs(keys[0])
 	last, err := readRotation(n.catalog.View())

@@ -11,6 +11,7 @@ import (
 	"grange/internal/admin"
 	"grange/internal/lib/format"
 	"grange/internal/lib/seal"
+	"grange/internal/node/datadir"
 )
 
 func keyFilePath(variable string) string { return variable[strings.IndexByte(variable, '=')+1:] }
@@ -162,17 +163,17 @@ func TestNodeKeyIsSealedOnlyWhenNoOlderProgramCanComeBack(t *testing.T) {
 	for _, step := range []struct {
 		cluster uint32
 		want    string
-	}{{format.One, plainKey}, {format.Four, sealedKey}} {
-		d, err := openDataDir(path, ring) // the first time it makes a sealed key, as release b3b37c3 left it
+	}{{format.One, datadir.PlainKey}, {format.Four, datadir.SealedKey}} {
+		d, err := datadir.Open(path, ring) // the first time it makes a sealed key, as release b3b37c3 left it
 		must(t, err)
-		must(t, d.rememberKeyFile())
-		must(t, d.raiseFormat(step.cluster))
-		must(t, d.settleKey())
-		must(t, d.close())
-		key, err := os.ReadFile(d.file(keyName))
+		must(t, d.RememberKeyFile())
+		must(t, d.RaiseFormat(step.cluster))
+		must(t, d.SettleKey())
+		must(t, d.Close())
+		key, err := os.ReadFile(d.File(datadir.KeyName))
 		must(t, err)
-		if !strings.Contains(string(key), "BEGIN "+step.want) || d.identity.KeyEpoch != "" || d.copied {
-			t.Errorf("with format %d: %+v\n%.40s", step.cluster, d.identity, key)
+		if !strings.Contains(string(key), "BEGIN "+step.want) || d.Identity.KeyEpoch != "" || d.Copied {
+			t.Errorf("with format %d: %+v\n%.40s", step.cluster, d.Identity, key)
 		}
 	}
 }

@@ -24,7 +24,7 @@ import (
 // startRoutes follows the routes of the catalog.
 func (n *node) startRoutes(context.Context) error {
 	n.routes = newRoutes(routeOptions{
-		Zone:  func() string { return n.members.State().Nodes[n.dir.node].Zone },
+		Zone:  func() string { return n.members.State().Nodes[n.dir.Node].Zone },
 		Nodes: n.members.InZone, Net: n.rpc,
 		Listeners: func() []net.Addr {
 			all := []net.Addr{n.endpoint.Listener.Addr()}

@@ -30,20 +30,20 @@ func (n *node) listenRPC(ctx context.Context) error {
 		return fmt.Errorf("open rpc on %s: %w; choose another address with --rpc-listen", n.c.RPCListen, err)
 	}
 	n.later(func() error { _ = l.Close(); return nil }) // a transport that ran has closed it
-	n.rpc = relay.New(n.dir.node, n.log)
+	n.rpc = relay.New(n.dir.Node, n.log)
 	n.endpoint = discovery.NewEndpoint(l, n.c.RPCPublicAddr)
-	n.rumours = newRumours(n)
+	n.suspects = repair.NewReporter(n.rpc, n.log)
 	return nil
 }
 
 // startTransport lets this node and the members of its cluster speak with each other.
 func (n *node) startTransport(clusterID [16]byte) error {
-	key, err := n.dir.readKey()
+	key, err := n.dir.ReadKey()
 	if err != nil {
 		return err
 	}
 	n.meet, err = discovery.Open(discovery.Options{
-		Self: n.dir.node, Key: key, Cluster: clusterID, Store: n.meta, Members: n.members, Network: n.rpc,
+		Self: n.dir.Node, Key: key, Cluster: clusterID, Store: n.meta, Members: n.members, Network: n.rpc,
 		Endpoint: n.endpoint, LAN: n.c.LANDiscovery, Go: n.run, Logger: n.log,
 	})
 	if err != nil {
@@ -65,7 +65,7 @@ func (n *node) startTransport(clusterID [16]byte) error {
 	}
 	n.rpc.Methods.Handle(n.groups.Handlers())
 	n.rpc.Methods.HandleStreams(n.groups.Streams())
-	n.rpc.Methods.Handle(map[string]transport.Handler{methodLed: n.serveLed})
+	n.rpc.Methods.Handle(membership.LeadershipHandlers(n.groups, n.mayLead))
 	n.rpc.Methods.Handle(n.meet.Handlers())
 	n.rpc.Methods.Handle(membership.RejoinHandlers(n.catalog, n.members))
 	n.rpc.Methods.Handle(n.recovery.Handlers())
@@ -123,7 +123,7 @@ func (n *node) rpcEvents() tlsnet.Events {
 			n.meet.PeerDown(other)
 			n.membership.met(other, err)
 			level := slog.LevelDebug // the same trouble, in other words
-			if n.peerLost(other) {
+			if n.suspects.PeerDown(other) {
 				level = slog.LevelWarn
 			}
 			n.log.LogAttrs(context.Background(), level, "node is not reachable", slog.String("node", other.Short()),

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"grange/internal/admin"
+	"grange/internal/node/datadir"
 )
 
 func keyFile(t *testing.T, keys ...string) string {
@@ -49,7 +50,7 @@ func TestADiskHoldsNoSecretInTheClear(t *testing.T) {
 	must(t, r.stop())
 	for what, secret := range map[string]string{
 		"the secret of the first key": testSecret, "the secret of a key": key.Secret, "the secret of a webhook": hook.Secret,
-		"the address of a webhook": "path-with-a-token", "a letter": "dear diary", "the node's key": plainKey,
+		"the address of a webhook": "path-with-a-token", "a letter": "dear diary", "the node's key": datadir.PlainKey,
 	} {
 		if secret == "" {
 			t.Errorf("%s is not known", what)
@@ -102,11 +103,11 @@ func TestDirectoriesWithDataAreClosedToOtherUsers(t *testing.T) {
 	dir := t.TempDir()
 	l := settings(t, dir)
 	must(t, start(t, l).stop())
-	for _, name := range []string{"", metaName, blocksName} {
+	for _, name := range []string{"", datadir.MetaName, datadir.BlocksName} {
 		must(t, os.Chmod(filepath.Join(dir, name), 0o755))
 	}
 	must(t, start(t, l).stop())
-	for _, name := range []string{"", metaName, blocksName} {
+	for _, name := range []string{"", datadir.MetaName, datadir.BlocksName} {
 		info, err := os.Stat(filepath.Join(dir, name))
 		must(t, err)
 		if info.Mode().Perm() != 0o700 {

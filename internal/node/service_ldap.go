@@ -29,7 +29,7 @@ func (n *node) ldapTLSService() service {
 }
 
 // openLDAP makes the server of both, if the node has one of them.
-func (n *node) openLDAP(context.Context) error { return n.newLDAP(peopleDirectory{n.people}) }
+func (n *node) openLDAP(context.Context) error { return n.newLDAP(ldap.NewPeopleDirectory(n.people)) }
 
 func (n *node) newLDAP(people ldap.Directory) (err error) {
 	if n.c.LDAPListen == config.Off && n.c.LDAPTLSListen == config.Off {
@@ -40,7 +40,7 @@ func (n *node) newLDAP(people ldap.Directory) (err error) {
 		Events: n.ldapEvents(),
 	}
 	if n.cert != nil {
-		o.TLS = &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: n.cert.get}
+		o.TLS = &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: n.cert.Get}
 	}
 	n.ldap, err = ldap.New(o)
 	return err

@@ -27,7 +27,7 @@ func (n *node) newObjectsAPI() http.Handler {
 	objects := s3.New(s3.Options{
 		Begin: s3.On(n.store), Region: n.c.Region, StrictRegion: n.c.StrictRegion, RootDomains: n.c.S3RootDomains,
 		SignatureV2: n.c.SignatureV2,
-		Logger:      n.log, RequestsMax: n.budget.requests, DocumentMemory: n.budget.documents, HostID: n.dir.node.Short(),
+		Logger:      n.log, RequestsMax: n.budget.requests, DocumentMemory: n.budget.documents, HostID: n.dir.Node.Short(),
 		Events:       n.s3Events(),
 		LifecycleDay: n.o.Loaded.LifecycleDay, Tracer: n.tracer, AccessLog: n.accessLog,
 	})

@@ -12,6 +12,7 @@ import (
 	"grange/internal/admin"
 	"grange/internal/cluster/membership"
 	"grange/internal/node/config"
+	"grange/internal/node/datadir"
 )
 
 // sharedSettings are this node's settings that must agree with those of the others.
@@ -34,7 +35,7 @@ func (n *node) sharedSettings() *membership.SharedSettings {
 			values[s.name] = s.value
 		}
 	}
-	return &membership.SharedSettings{Keys: keyIDs(n.ring), KeyEpoch: n.dir.keyEpoch(), Values: values}
+	return &membership.SharedSettings{Keys: datadir.KeyIDs(n.ring), KeyEpoch: n.dir.KeyEpoch(), Values: values}
 }
 
 // warnOfDifferences logs the settings in which a node that has just joined differs from the one that invited it.
@@ -59,11 +60,11 @@ func (n *node) askSettings(ctx context.Context) memberSettings {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	s := n.members.State()
-	all := memberSettings{n.dir.node.String(): n.sharedSettings()}
+	all := memberSettings{n.dir.Node.String(): n.sharedSettings()}
 	var mu sync.Mutex
 	var wait sync.WaitGroup
 	for member := range s.Nodes {
-		if member == n.dir.node || s.Expelled(member) {
+		if member == n.dir.Node || s.Expelled(member) {
 			continue
 		}
 		wait.Go(func() {

@@ -12,12 +12,12 @@ import (
 
 // space is how full this node is with content.
 func (n *node) space(now time.Time) admin.NodeSpace {
-	s := admin.NodeSpace{Node: n.dir.node.String(), Disks: n.diskCapacity()}
+	s := admin.NodeSpace{Node: n.dir.Node.String(), Disks: n.diskCapacity()}
 	for _, d := range n.blocks.Stats() {
 		s.Used += d.Live
 		s.Room += max(0, d.Space.Free-d.Reserve+d.Garbage)
 	}
-	if given := n.members.State().Nodes[n.dir.node].Capacity; given > 0 && given-s.Used < s.Room {
+	if given := n.members.State().Nodes[n.dir.Node].Capacity; given > 0 && given-s.Used < s.Room {
 		s.Room, s.Capped = max(0, given-s.Used), true
 	}
 	s.Full = n.growth.FullAt(now, s.Used, s.Room)
@@ -26,12 +26,12 @@ func (n *node) space(now time.Time) admin.NodeSpace {
 
 // placeFindings tell that this node promises more than its disks hold, or hardly anything of it.
 func (n *node) placeFindings(time.Time) []admin.Finding {
-	given, disks := n.members.State().Nodes[n.dir.node].Capacity, n.diskCapacity()
+	given, disks := n.members.State().Nodes[n.dir.Node].Capacity, n.diskCapacity()
 	if !isMuch(given, disks) && (given >= capacityLeast || capacityDoubt(given, disks) == "") {
 		return nil
 	}
 	return []admin.Finding{admin.Found(admin.Degraded, "capacity-odd", phrase.Bytes(given), phrase.Bytes(disks)).
-		Advise("do.correct-capacity", n.dir.node.Short())}
+		Advise("do.correct-capacity", n.dir.Node.Short())}
 }
 
 // capacityLeast is a capacity below which somebody mistyped it, where the disks hold much more.

@@ -14,9 +14,9 @@ import (
 // status gathers what GET /v1/status tells.
 func (n *node) status(ctx context.Context) admin.Status {
 	s := admin.Status{
-		Version: Version(), Node: n.dir.node.String(), Name: n.members.State().Nodes[n.dir.node].Name,
-		Cluster: n.dir.identity.Cluster, Started: n.started.UTC(),
-		Region: n.c.Region, DataDir: n.dir.path,
+		Version: Version(), Node: n.dir.Node.String(), Name: n.members.State().Nodes[n.dir.Node].Name,
+		Cluster: n.dir.Identity.Cluster, Started: n.started.UTC(),
+		Region: n.c.Region, DataDir: n.dir.Path,
 		Listeners: admin.Listeners{"rpc": n.endpoint.Address()},
 		Memory:    admin.Memory{Limit: n.limit, Used: memoryUsed()},
 		Groups:    n.groupStatus(), Disks: n.diskStatus(), Public: new(n.reach.describe(ctx, false)),

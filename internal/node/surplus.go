@@ -16,7 +16,7 @@ const amplePart = 5
 
 func (n *node) newSurplus() *rebalance.Worker {
 	return rebalance.New(rebalance.Options{
-		Self: n.dir.node, Keeper: n.keeper,
+		Self: n.dir.Node, Keeper: n.keeper,
 		Known: func() catalog.Layout { return n.members.State().Layout() },
 		Newest: func(ctx context.Context) (catalog.Layout, error) {
 			v, err := n.catalog.Read(ctx)
@@ -36,7 +36,7 @@ func (n *node) newSurplus() *rebalance.Worker {
 // patience is how long this node keeps copies that others have taken over: the layout may change back. With little room
 // they go at once.
 func (n *node) patience() time.Duration {
-	if n.isShort() || n.members.State().Nodes[n.dir.node].Witness {
+	if n.isShort() || n.members.State().Nodes[n.dir.Node].Witness {
 		return 0 // a witness keeps copies in trust, and needs its little room for the next ones
 	}
 	for _, d := range n.blocks.Stats() {

@@ -2,38 +2,34 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"time"
 
-	"grange/internal/cluster/block/disk"
+	"grange/internal/cluster/scrub"
 	"grange/internal/lib/id"
-	"grange/internal/lib/kv"
 	"grange/internal/lib/worker"
 	"grange/internal/store"
 	"grange/internal/store/lifecycle"
 )
 
 const (
-	scrubPiece    = 4 << 20            // bytes that one step of a scrub reads
-	scrubEvery    = 7 * 24 * time.Hour // from the end of a round to the beginning of the next
-	compactEvery  = 5 * time.Second    // between looks, in memory, for a segment with garbage
-	sweepEvery    = 24 * time.Hour     // from the end of a round to the beginning of the next
-	sweepScale    = 1 << 16            // positions of a sweep's cursor
-	deliverEvery  = time.Second        // between looks, in memory, for hints for nodes that are up
-	tellEvery     = time.Second        // between looks, in memory, for events to tell
-	drainEvery    = 5 * time.Second    // between looks, in memory, for a disk to drain
-	sealEvery     = 10 * time.Minute
-	forgetEvery   = time.Hour
-	tidyEvery     = 5 * time.Minute
-	repairEvery   = time.Second // between looks, in memory, for something to repair
-	scrubCursorID = 's'
+	scrubEvery   = 7 * 24 * time.Hour // from the end of a round to the beginning of the next
+	compactEvery = 5 * time.Second    // between looks, in memory, for a segment with garbage
+	sweepEvery   = 24 * time.Hour     // from the end of a round to the beginning of the next
+	sweepScale   = 1 << 16            // positions of a sweep's cursor
+	deliverEvery = time.Second        // between looks, in memory, for hints for nodes that are up
+	tellEvery    = time.Second        // between looks, in memory, for events to tell
+	drainEvery   = 5 * time.Second    // between looks, in memory, for a disk to drain
+	sealEvery    = 10 * time.Minute
+	forgetEvery  = time.Hour
+	tidyEvery    = 5 * time.Minute
+	repairEvery  = time.Second // between looks, in memory, for something to repair
 )
 
 // tasks are the background work of this node.
 func (n *node) tasks() ([]worker.Spec, error) {
-	scrub, err := newScrub(n.meta, n.blocks)
+	scrubber, err := scrub.New(n.meta, n.blocks)
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +39,7 @@ func (n *node) tasks() ([]worker.Spec, error) {
 			Tranquility: 1,
 		},
 		{
-			Name: "scrub", Description: "Reads all blocks and compares them with their hashes", Step: scrub.step,
+			Name: "scrub", Description: "Reads all blocks and compares them with their hashes", Step: scrubber.Step,
 			Interval: scrubEvery, Tranquility: 4,
 		},
 		{
@@ -204,38 +200,4 @@ func (n *node) compact(ctx context.Context) (worker.Progress, error) {
 	}
 	p, more, err := n.blocks.CompactStep(ctx)
 	return worker.Progress{Done: p.Done, Total: p.Total, Idle: !more && !found}, err
-}
-
-// scrub goes round all blocks. Its position is kept, so that a node that is started often comes round too.
-type scrub struct {
-	meta   *kv.DB
-	blocks *disk.Store
-	cursor disk.ScrubCursor
-}
-
-// scrubKey has the position where the scrub goes on.
-var scrubKey = kv.NodeSpace().Key([]byte{scrubCursorID})
-
-func newScrub(meta *kv.DB, blocks *disk.Store) (*scrub, error) {
-	raw, err := meta.Get(scrubKey)
-	if err != nil && !errors.Is(err, kv.ErrNotFound) {
-		return nil, err
-	}
-	cursor, err := disk.ParseScrubCursor(string(raw))
-	return &scrub{meta: meta, blocks: blocks, cursor: cursor}, err
-}
-
-func (s *scrub) step(ctx context.Context) (worker.Progress, error) {
-	report, err := s.blocks.Scrub(ctx, s.cursor, scrubPiece)
-	if err != nil {
-		return worker.Progress{}, err
-	}
-	s.cursor = report.Next
-	out := worker.Progress{Done: report.BytesDone, Total: report.BytesTotal, Idle: report.Done}
-	if report.Done {
-		s.cursor, out.Done = disk.ScrubCursor{}, report.BytesTotal
-	}
-	b := s.meta.NewWriteBatch()
-	// Losing the position in a crash costs reading a little twice: no sync.
-	return out, errors.Join(b.Set(scrubKey, []byte(s.cursor.String())), b.Commit(false), b.Close())
 }

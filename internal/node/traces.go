@@ -13,7 +13,7 @@ func (n *node) startTraces(context.Context) error {
 	}
 	n.tracer = trace.New(trace.Options{
 		Endpoint: n.c.OTLPEndpoint, Ratio: n.c.TraceRatio, Logger: n.log,
-		Node: n.dir.node.String(), Zone: n.c.Zone, Version: Version(),
+		Node: n.dir.Node.String(), Zone: n.c.Zone, Version: Version(),
 	})
 	n.run("traces", restartAfterPanic("trace export", n.tracer.Run))
 	return nil

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"grange/internal/lib/id"
+	"grange/internal/netx/certfile"
 	"grange/internal/node/config"
+	"grange/internal/node/datadir"
 	tlsnet "grange/internal/raft/transport/tls"
 )
 
@@ -40,14 +42,14 @@ func TestANodeAloneTellsWhatALostDiskTookWithIt(t *testing.T) {
 		t.Fatalf("put: got %d %s", status, body)
 	}
 	must(t, r.stop())
-	must(t, os.RemoveAll(filepath.Join(l.DataDir, blocksName)))
+	must(t, os.RemoveAll(filepath.Join(l.DataDir, datadir.BlocksName)))
 	err := refused(t, l)
-	disks, listErr := KnownDisks(l.DataDir)
+	disks, listErr := datadir.KnownDisks(l.DataDir)
 	must(t, listErr)
 	if !strings.Contains(err.Error(), "grange disk forget "+disks[0].ID+" --yes") {
 		t.Errorf("got %v, want the command that helps", err)
 	}
-	_, err = ForgetDisk(l.DataDir, disks[0].ID)
+	_, err = datadir.ForgetDisk(l.DataDir, disks[0].ID)
 	must(t, err)
 	r = start(t, l)
 	r.waitForProblem(t, l, "are on none of the disks")
@@ -88,7 +90,7 @@ func TestACertificateThatEndsIsAProblem(t *testing.T) {
 	dir := t.TempDir()
 	certFile, keyFile := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
 	writeCertificate(t, certFile, keyFile, 1) // good for an hour
-	c, err := openCertificate(certFile, keyFile, nil)
+	c, err := certfile.Open(certFile, keyFile, nil)
 	must(t, err)
 	for at, want := range map[time.Duration]string{-72 * time.Hour: "", 0: "expires at", 2 * time.Hour: "expired on"} {
 		got := ""
@@ -99,7 +101,7 @@ func TestACertificateThatEndsIsAProblem(t *testing.T) {
 			t.Errorf("%s from now: got %q, want %q", at, got, want)
 		}
 	}
-	var none *certificate
+	var none *certfile.Pair
 	if got := none.findings(time.Now()); len(got) > 0 {
 		t.Errorf("without a certificate: got %q", got)
 	}

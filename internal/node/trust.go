@@ -17,15 +17,15 @@ func (n *node) roomInTrust() int64 {
 	if !n.c.Witness {
 		return 0
 	}
-	return cmp.Or(int64(n.c.Capacity), diskspace.FileSystemSize(n.dir.path)/trustShare)
+	return cmp.Or(int64(n.c.Capacity), diskspace.FileSystemSize(n.dir.Path)/trustShare)
 }
 
 // trust is what this node keeps in trust; nil unless it is a witness.
 func (n *node) trust() *admin.Trust {
-	if !n.members.State().Nodes[n.dir.node].Witness {
+	if !n.members.State().Nodes[n.dir.Node].Witness {
 		return nil
 	}
-	out := &admin.Trust{Node: n.dir.node.String()}
+	out := &admin.Trust{Node: n.dir.Node.String()}
 	for _, d := range n.blocks.Stats() {
 		out.Bytes += d.Live
 		out.Free += max(d.Space.Free-d.Space.Reserve, 0)

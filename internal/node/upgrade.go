@@ -16,9 +16,9 @@ import (
 // keepFormat notes the cluster's format in the data directory, so that a program which is too old for it does not start
 // there, and brings node-key into the form that goes with it.
 func (n *node) keepFormat(s *membership.State) {
-	err := n.dir.raiseFormat(s.Cluster.Format)
+	err := n.dir.RaiseFormat(s.Cluster.Format)
 	if err == nil && s.Cluster.Format > 0 {
-		err = n.dir.settleKey()
+		err = n.dir.SettleKey()
 	}
 	if err != nil {
 		n.log.LogAttrs(context.Background(), slog.LevelWarn,
@@ -100,7 +100,7 @@ func (c clusterAPI) upgradeWithout(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if n.ID == c.n.dir.node || c.n.rpc.Up(n.ID) {
+	if n.ID == c.n.dir.Node || c.n.rpc.Up(n.ID) {
 		return &admin.Error{Code: admin.InUse, Message: fmt.Sprintf("node %s is up: upgrade it", n.ID.Short())}
 	}
 	return c.n.catalog.UpdateNode(ctx, n.ID, catalog.NodeUpdate{Format: new(format.Current)})

@@ -27,7 +27,7 @@ const askAgain = 4 * time.Second
 func (n *node) askToJoin(
 	ctx context.Context, token membership.Token, a membership.Applicant,
 ) (membership.Welcome, error) {
-	key, err := n.dir.readKey()
+	key, err := n.dir.ReadKey()
 	if err != nil {
 		return membership.Welcome{}, err
 	}
@@ -42,7 +42,7 @@ func (n *node) askToJoin(
 		case errors.Is(err, membership.ErrWaiting) && !waits:
 			waits = true
 			why := fmt.Errorf("this node waits to be accepted: say \"grange node accept %s\" on a node of the cluster",
-				n.dir.node.Short())
+				n.dir.Node.Short())
 			n.state.Store(&why)
 			n.log.LogAttrs(ctx, slog.LevelInfo, "waiting to be accepted", slog.String("remedy", why.Error()))
 		case !waits || refused:
@@ -126,7 +126,7 @@ func (c clusterAPI) Block(ctx context.Context, name string) (admin.Blocked, erro
 	if err != nil {
 		return admin.Blocked{}, err
 	}
-	if n.ID == c.n.dir.node {
+	if n.ID == c.n.dir.Node {
 		return admin.Blocked{}, &admin.Error{
 			Code:    admin.Invalid,
 			Message: "this is the node itself: block it from another one",
@@ -161,7 +161,7 @@ func (c clusterAPI) decideWithout(s *membership.State, without id.Node) bool {
 				continue
 			}
 			voters++
-			if m.Node != without && (m.Node == c.n.dir.node || c.n.rpc.Up(m.Node)) {
+			if m.Node != without && (m.Node == c.n.dir.Node || c.n.rpc.Up(m.Node)) {
 				up++
 			}
 		}
@@ -179,7 +179,7 @@ func (c clusterAPI) untold(ctx context.Context, s *membership.State, blocked id.
 	var wait sync.WaitGroup
 	var mu sync.Mutex
 	for _, n := range nodesByZone(s) {
-		if n.ID == c.n.dir.node || n.ID == blocked || s.Expelled(n.ID) {
+		if n.ID == c.n.dir.Node || n.ID == blocked || s.Expelled(n.ID) {
 			continue
 		}
 		wait.Go(func() {

@@ -15,6 +15,7 @@ import (
 	"grange/internal/cluster/layout"
 	"grange/internal/cluster/membership"
 	"grange/internal/lib/format"
+	"grange/internal/node/datadir"
 	tlsnet "grange/internal/raft/transport/tls"
 )
 
@@ -28,10 +29,10 @@ func TestAMachineThatWaitsLearnsNothingUntilItIsAccepted(t *testing.T) {
 	must(t, os.WriteFile(file, []byte(i.Token+"\n"), 0o600))
 	l := settings(t, filepath.Join(dir, "b"), "GRANGE_ZONE=b", "GRANGE_NAME=bob", "GRANGE_CAPACITY=1GiB", "GRANGE_JOIN="+
 		file)
-	ready, done := make(chan Runtime, 1), make(chan error, 1)
+	ready, done := make(chan datadir.Runtime, 1), make(chan error, 1)
 	ctx, stop := context.WithCancel(t.Context())
 	go func() {
-		done <- Run(ctx, Options{Loaded: l, Logger: slog.New(slog.DiscardHandler), Ready: func(r Runtime) { ready <- r }})
+		done <- Run(ctx, Options{Loaded: l, Logger: slog.New(slog.DiscardHandler), Ready: func(r datadir.Runtime) { ready <- r }})
 	}()
 	t.Cleanup(func() { stop(); <-done })
 
@@ -47,7 +48,7 @@ func TestAMachineThatWaitsLearnsNothingUntilItIsAccepted(t *testing.T) {
 	if w := waiting[0]; w.Name != "bob" || w.Role != (layout.Role{Zone: "b", Capacity: 1 << 30}) {
 		t.Errorf("got %+v", w)
 	}
-	r, err := ReadRuntime(l.DataDir)
+	r, err := datadir.ReadRuntime(l.DataDir)
 	must(t, err)
 	b := running{Runtime: r}
 	b.becomes(t, "grange node accept "+waiting[0].ID[:8])
@@ -107,8 +108,8 @@ func fileWith(t *testing.T, dir, text string) (found string) {
 // joinsAgain asks the cluster of a member by a token, with the identity of another node.
 func (m *member) joinsAgain(t *testing.T, token string) error {
 	t.Helper()
-	d := &dataDir{path: m.settings.DataDir}
-	key, err := d.readKey()
+	d := &datadir.Dir{Path: m.settings.DataDir}
+	key, err := d.ReadKey()
 	must(t, err)
 	parsed, err := membership.ParseToken(strings.TrimPrefix(token, "GRANGE_JOIN="))
 	must(t, err)

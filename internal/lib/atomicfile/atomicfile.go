@@ -1,4 +1,5 @@
-package node
+// Package atomicfile writes files and makes directories so that a crash leaves the old state or the new one.
+package atomicfile
 
 import (
 	"errors"
@@ -7,9 +8,9 @@ import (
 	"path/filepath"
 )
 
-// writeFile makes path hold data: after a crash it holds what it held before, or all of data. When it returns, data is
+// Write makes path hold data: after a crash it holds what it held before, or all of data. When it returns, data is
 // on stable storage, and so is the directory's entry.
-func writeFile(path string, data []byte, mode os.FileMode) (err error) {
+func Write(path string, data []byte, mode os.FileMode) (err error) {
 	dir := filepath.Dir(path)
 	f, err := os.CreateTemp(dir, temporaryPrefix+filepath.Base(path)+"-*")
 	if err != nil {
@@ -28,13 +29,14 @@ func writeFile(path string, data []byte, mode os.FileMode) (err error) {
 	if err := os.Rename(f.Name(), path); err != nil {
 		return err
 	}
-	return syncDir(dir)
+	return SyncDir(dir)
 }
 
 // temporaryPrefix begins the names of files that a crash may leave behind.
 const temporaryPrefix = ".new-"
 
-func syncDir(dir string) error {
+// SyncDir flushes the entries of a directory to stable storage.
+func SyncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {
 		return err
@@ -42,8 +44,8 @@ func syncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// makeDir makes a directory and its missing parents so that they survive a power cut.
-func makeDir(dir string) error {
+// MakeDir makes a directory and its missing parents so that they survive a power cut.
+func MakeDir(dir string) error {
 	if info, err := os.Stat(dir); err == nil {
 		if !info.IsDir() {
 			return fmt.Errorf("%s is not a directory", dir)
@@ -52,12 +54,12 @@ func makeDir(dir string) error {
 	}
 	parent := filepath.Dir(dir)
 	if parent != dir {
-		if err := makeDir(parent); err != nil {
+		if err := MakeDir(parent); err != nil {
 			return err
 		}
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
 		return err
 	}
-	return syncDir(parent)
+	return SyncDir(parent)
 }

@@ -1,4 +1,4 @@
-package node
+package ldap
 
 import (
 	"context"
@@ -8,80 +8,80 @@ import (
 	"slices"
 	"sort"
 
-	"grange/internal/identity/ldap"
 	"grange/internal/identity/people"
 )
 
 // peopleDirectory shows the people of the cluster to LDAP clients.
 type peopleDirectory struct{ people *people.People }
 
-var _ ldap.Directory = peopleDirectory{}
+// NewPeopleDirectory returns the Directory of the cluster's people.
+func NewPeopleDirectory(p *people.People) Directory { return peopleDirectory{p} }
 
 // ldapError is an error of package people as that of package ldap.
 func ldapError(err error) error {
 	if slow, ok := errors.AsType[*people.SlowError](err); ok {
-		return &ldap.SlowError{Wait: slow.Wait}
+		return &SlowError{Wait: slow.Wait}
 	}
 	if errors.Is(err, people.ErrRefused) {
-		return ldap.ErrRefused
+		return ErrRefused
 	}
 	return err
 }
 
-// Bind implements ldap.Directory.
+// Bind implements Directory.
 func (d peopleDirectory) Bind(
 	ctx context.Context, name, password string, client netip.Addr,
-) (ldap.Reader, error) {
+) (Reader, error) {
 	one, err := d.people.LogInProgram(ctx, people.Attempt{Name: name, Password: password, Client: client}, people.ForLDAP)
 	if err != nil {
-		return ldap.Reader{}, ldapError(err)
+		return Reader{}, ldapError(err)
 	}
 	return d.reader(ctx, one)
 }
 
-// Again implements ldap.Directory.
-func (d peopleDirectory) Again(ctx context.Context, r ldap.Reader) (ldap.Reader, error) {
+// Again implements Directory.
+func (d peopleDirectory) Again(ctx context.Context, r Reader) (Reader, error) {
 	one, ok := r.Credential.(*people.Program)
 	if !ok {
-		return ldap.Reader{}, ldap.ErrRefused
+		return Reader{}, ErrRefused
 	}
 	if err := d.people.Holds(ctx, one); err != nil {
-		return ldap.Reader{}, ldapError(err)
+		return Reader{}, ldapError(err)
 	}
 	return d.reader(ctx, one)
 }
 
 // reader is what somebody may see now.
-func (d peopleDirectory) reader(ctx context.Context, one *people.Program) (ldap.Reader, error) {
+func (d peopleDirectory) reader(ctx context.Context, one *people.Program) (Reader, error) {
 	all, err := d.people.Directory(ctx)
 	if err != nil {
-		return ldap.Reader{}, err
+		return Reader{}, err
 	}
 	p := all.PersonByID(one.Person.ID)
 	if p == nil {
-		return ldap.Reader{}, ldap.ErrRefused
+		return Reader{}, ErrRefused
 	}
-	return ldap.Reader{
+	return Reader{
 		Name: p.Name, All: p.IsAdministrator() || slices.Contains(p.GroupNames, people.DirectoryReaders), Credential: one,
 	}, nil
 }
 
-func toLDAPPerson(p *people.Listed) *ldap.Person {
-	return &ldap.Person{
+func toLDAPPerson(p *people.Listed) *Person {
+	return &Person{
 		Name: p.Name, ID: p.ID, DisplayName: p.Label(), Language: p.Language, Groups: p.GroupNames, Created: p.Created,
-		Unix: &ldap.Unix{User: p.Number, Group: p.Number, Home: "/home/" + p.Name, Shell: "/bin/bash"},
+		Unix: &Unix{User: p.Number, Group: p.Number, Home: "/home/" + p.Name, Shell: "/bin/bash"},
 		Mail: p.VerifiedEmails,
 	}
 }
 
-func toLDAPGroup(g *people.Listing) *ldap.Group {
-	return &ldap.Group{
+func toLDAPGroup(g *people.Listing) *Group {
+	return &Group{
 		Name: g.Name, ID: g.ID, Description: g.Description, Members: g.MemberNames, Number: g.Number, Created: g.Created,
 	}
 }
 
-// Person implements ldap.Directory.
-func (d peopleDirectory) Person(ctx context.Context, name string) (*ldap.Person, error) {
+// Person implements Directory.
+func (d peopleDirectory) Person(ctx context.Context, name string) (*Person, error) {
 	all, err := d.people.Directory(ctx)
 	if err != nil {
 		return nil, err
@@ -89,11 +89,11 @@ func (d peopleDirectory) Person(ctx context.Context, name string) (*ldap.Person,
 	if p := all.Person(name); p != nil {
 		return toLDAPPerson(p), nil
 	}
-	return nil, ldap.ErrNotFound
+	return nil, ErrNotFound
 }
 
-// PersonByMail implements ldap.Directory.
-func (d peopleDirectory) PersonByMail(ctx context.Context, address string) (*ldap.Person, error) {
+// PersonByMail implements Directory.
+func (d peopleDirectory) PersonByMail(ctx context.Context, address string) (*Person, error) {
 	all, err := d.people.Directory(ctx)
 	if err != nil {
 		return nil, err
@@ -101,11 +101,11 @@ func (d peopleDirectory) PersonByMail(ctx context.Context, address string) (*lda
 	if p := all.PersonByMail(address); p != nil {
 		return toLDAPPerson(p), nil
 	}
-	return nil, ldap.ErrNotFound
+	return nil, ErrNotFound
 }
 
-// Group implements ldap.Directory.
-func (d peopleDirectory) Group(ctx context.Context, name string) (*ldap.Group, error) {
+// Group implements Directory.
+func (d peopleDirectory) Group(ctx context.Context, name string) (*Group, error) {
 	all, err := d.people.Directory(ctx)
 	if err != nil {
 		return nil, err
@@ -113,12 +113,12 @@ func (d peopleDirectory) Group(ctx context.Context, name string) (*ldap.Group, e
 	if g := all.Group(name); g != nil {
 		return toLDAPGroup(g), nil
 	}
-	return nil, ldap.ErrNotFound
+	return nil, ErrNotFound
 }
 
-// People implements ldap.Directory.
-func (d peopleDirectory) People(ctx context.Context, after string) iter.Seq2[*ldap.Person, error] {
-	return func(yield func(*ldap.Person, error) bool) {
+// People implements Directory.
+func (d peopleDirectory) People(ctx context.Context, after string) iter.Seq2[*Person, error] {
+	return func(yield func(*Person, error) bool) {
 		all, err := d.people.Directory(ctx)
 		if err != nil {
 			yield(nil, err)
@@ -133,9 +133,9 @@ func (d peopleDirectory) People(ctx context.Context, after string) iter.Seq2[*ld
 	}
 }
 
-// Groups implements ldap.Directory.
-func (d peopleDirectory) Groups(ctx context.Context, after string) iter.Seq2[*ldap.Group, error] {
-	return func(yield func(*ldap.Group, error) bool) {
+// Groups implements Directory.
+func (d peopleDirectory) Groups(ctx context.Context, after string) iter.Seq2[*Group, error] {
+	return func(yield func(*Group, error) bool) {
 		all, err := d.people.Directory(ctx)
 		if err != nil {
 			yield(nil, err)
