@@ -16,7 +16,7 @@ import (
 // TestWatchersTakeLittleMemory has many clients wait for the same item, and then tells them all: 10,000 take less than
 // 100 MB, their own side of the connections included.
 func TestWatchersTakeLittleMemory(t *testing.T) {
-	const watchers, each = 2000, 10_000
+	const watchers, each, batch = 2000, 10_000, 20
 	w := newWorld(t)
 	w.insert("inbox", "a", "1")
 	token := w.do("GET", "/box/inbox", "sort_key=a", "").token()
@@ -43,9 +43,13 @@ func TestWatchersTakeLittleMemory(t *testing.T) {
 			t.Fatal(err)
 		}
 		conns[i] = c
-	}
-	for w.waiters.Count() < watchers {
-		time.Sleep(10 * time.Millisecond)
+		// The server sheds a burst of more requests than it has places for, so each batch waits for the one before.
+		if (i+1)%batch == 0 {
+			w.awaitWaiters(i + 1)
+		}
+		if t.Failed() {
+			return
+		}
 	}
 	after := inUse()
 	t.Logf("%d bytes for each of %d watchers", (after-before)/watchers, watchers)
