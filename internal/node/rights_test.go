@@ -56,10 +56,10 @@ func (m *member) modified(t *testing.T, to *member) *impostor {
 			must(t, err)
 		}
 	}
-	d, err := datadir.OpenOffline(m.settings.DataDir)
+	d, err := datadir.Open(m.settings.DataDir, nil)
 	must(t, err)
-	cluster, _ := d.dir.Cluster()
-	key, err := d.dir.ReadKey()
+	cluster, _ := d.Cluster()
+	key, err := d.ReadKey()
 	must(t, err)
 	must(t, d.Close())
 	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
