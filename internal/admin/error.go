@@ -10,18 +10,15 @@ import (
 	"net/http"
 	"strings"
 
-	"grange/internal/association"
 	"grange/internal/cluster/catalog"
 	"grange/internal/dns/dnszone"
-	"grange/internal/identity/people"
 	"grange/internal/lib/admission"
 	"grange/internal/lib/format"
+	"grange/internal/lib/phrase"
 	"grange/internal/lib/quorum"
 	"grange/internal/lib/redact"
-	"grange/internal/mail/mta"
 	"grange/internal/ops/alert"
 	"grange/internal/store"
-	"grange/internal/web/site"
 )
 
 // Code is what a program branches on.
@@ -68,10 +65,10 @@ func (e *Error) Is(target error) bool {
 	return ok && t.Code == e.Code
 }
 
-// refusals are the codes for what package people refuses; Invalid for the others.
-var refusals = map[people.Code]Code{
-	people.NameTaken: Exists, people.NameUsed: Exists, people.LastAdministrator: InUse, people.NotNow: InUse,
-	people.MailDomainTaken: Exists, people.MailAddressTaken: Exists, people.MailDomainInUse: InUse,
+// codeOfKind is the code for each kind of error that a service reports to users.
+var codeOfKind = map[phrase.Kind]Code{
+	phrase.Invalid: Invalid, phrase.Exists: Exists, phrase.InUse: InUse, phrase.NotFound: NotFound,
+	phrase.Denied: Unauthorized, phrase.NoSpace: Invalid,
 }
 
 // fromDomain is the one place where a failure below becomes an answer. What it does not know stays private.
@@ -79,14 +76,8 @@ func fromDomain(err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return &Error{Code: e.Code, Message: e.Message}
 	}
-	if e, ok := errors.AsType[*site.RefusedError](err); ok {
-		return &Error{Code: Invalid, Message: e.Message}
-	}
-	if e, ok := errors.AsType[*people.RefusedError](err); ok {
-		return &Error{Code: cmp.Or(refusals[e.Code], Invalid), Message: e.Message}
-	}
-	if e, ok := errors.AsType[*association.RefusedError](err); ok {
-		return &Error{Code: Invalid, Message: e.Error()}
+	if e, ok := errors.AsType[*phrase.Error](err); ok {
+		return &Error{Code: codeOfKind[e.Kind], Message: e.Error()}
 	}
 	table := []struct {
 		sentinel error
@@ -105,11 +96,7 @@ func fromDomain(err error) *Error {
 		{alert.ErrNotDelivered, Invalid, ""},
 		{alert.ErrExists, Exists, ""},
 		{alert.ErrNotFound, NotFound, ""},
-		{mta.ErrNotFound, NotFound, ""},
 		{dnszone.ErrNotFound, NotFound, ""},
-		{association.ErrDenied, Unauthorized, "this takes an office in the association"},
-		{site.ErrNoSite, NotFound, ""},
-		{people.ErrNotFound, NotFound, "there is no such person or group"},
 		{admission.ErrBusy, Unavailable, "too many ask at the same time: try again"},
 		{store.ErrQuota, Invalid, "the bucket would pass its quota: \"grange bucket quota\" changes it"},
 		{store.ErrNoBucket, NotFound, "there is no such bucket"},

@@ -35,19 +35,13 @@ import (
 
 var (
 	// ErrNotFound reports that there is no such record.
-	ErrNotFound = errors.New("association: not found")
+	ErrNotFound = phrase.NewError(phrase.NotFound, "error.none", "association: not found")
 	// ErrDenied reports something that takes an office which who asks does not hold.
-	ErrDenied = errors.New("association: not allowed")
+	ErrDenied = phrase.NewError(phrase.Denied, "error.forbidden", "this takes an office in the association")
 )
 
-// RefusedError says in any language why something cannot be done.
-type RefusedError struct{ Why phrase.Phrase }
-
-// Error is the English sentence.
-func (e *RefusedError) Error() string { return Say(phrase.English(), e.Why) }
-
-// Refuse makes a RefusedError.
-func Refuse(why phrase.Phrase) error { return &RefusedError{why} }
+// Refuse returns a *phrase.Error that says why a request is invalid.
+func Refuse(why phrase.Phrase) error { return &phrase.Error{Phrase: why} }
 
 // Say puts a phrase of this program into words.
 func Say(l phrase.Language, p phrase.Phrase) string {

@@ -48,8 +48,8 @@ type Row struct {
 
 // Blame names the line in a refusal.
 func (r Row) Blame(err error) error {
-	if e, ok := errors.AsType[*RefusedError](err); ok {
-		return Refuse(phrase.New("affairs.line", r.Line, e.Why))
+	if e, ok := phrase.AsRefusal(err); ok {
+		return Refuse(phrase.New("affairs.line", r.Line, e.Phrase))
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 
 	"grange/internal/calendar/ical"
 	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
 )
 
 // Event is an event, or one instance of it, for those who have a form and not iCalendar. All that it does not name
@@ -260,11 +261,10 @@ func (e *Event) moveExceptions(zone *time.Location) {
 	}
 }
 
-// GuestError reports a guest that is neither somebody's name nor an address.
-type GuestError string
-
-// Error implements error.
-func (GuestError) Error() string { return "calendar: there is no such guest" }
+// UnknownGuest returns the error for a guest that is neither somebody's name nor an address.
+func UnknownGuest(guest string) error {
+	return &phrase.Error{Phrase: phrase.New("cal.nobody", guest), Detail: "calendar: there is no such guest"}
+}
 
 // lineFor makes an ATTENDEE of a name or an address.
 func (e *Event) lineFor(guest string) (*ical.Prop, error) {
@@ -284,7 +284,7 @@ func (e *Event) lineFor(guest string) (*ical.Prop, error) {
 	case p.inside():
 		setParam(line, "CUTYPE", "ROOM")
 	case !isMailable(address):
-		return nil, cmp.Or[error](e.who.err, GuestError(guest))
+		return nil, cmp.Or(e.who.err, UnknownGuest(guest))
 	}
 	line.Value = "mailto:" + address
 	return line, nil

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"grange/internal/lib/phrase"
 )
 
 // Limits.
@@ -36,35 +38,36 @@ const (
 // Besides these, operations fail with the errors of packages ical and vcard, and with store.ErrQuota.
 var (
 	// ErrNotFound reports that there is no such thing, or none for who asks.
-	ErrNotFound = errors.New("calendar: not found")
+	ErrNotFound = phrase.NewError(phrase.NotFound, "cal.gone", "calendar: not found")
 	// ErrDenied reports something that who asks may not do.
-	ErrDenied = errors.New("calendar: not allowed")
+	ErrDenied = phrase.NewError(phrase.Denied, "error.forbidden", "calendar: not allowed")
 	// ErrExists reports that a name is taken.
-	ErrExists = errors.New("calendar: the name is taken")
+	ErrExists = phrase.NewError(phrase.Exists, "files.taken", "calendar: the name is taken")
 	// ErrInvalid reports a name, an address or a property that cannot be.
-	ErrInvalid = errors.New("calendar: not valid")
+	ErrInvalid = phrase.NewError(phrase.Invalid, "cal.invalid", "calendar: not valid")
 	// ErrComponent reports a task for a calendar of events only, or the like.
-	ErrComponent = errors.New("calendar: the collection does not take this kind of component")
+	ErrComponent = phrase.NewError(phrase.Invalid, "cal.invalid",
+		"calendar: the collection does not take this kind of component")
 	// ErrTooLarge reports more bytes than a limit allows.
-	ErrTooLarge = errors.New("calendar: too large")
+	ErrTooLarge = phrase.NewError(phrase.Invalid, "cal.limit", "calendar: too large")
 	// ErrTooMany reports more collections, objects, shares, links or attachments than there can be.
-	ErrTooMany = errors.New("calendar: too many")
+	ErrTooMany = phrase.NewError(phrase.Invalid, "cal.limit", "calendar: too many")
 	// ErrPrecondition reports that an object is not as the caller expects.
-	ErrPrecondition = errors.New("calendar: it was changed meanwhile")
+	ErrPrecondition = phrase.NewError(phrase.InUse, "cal.changed", "calendar: it was changed meanwhile")
 	// ErrToken reports a sync token that does not hold: the client starts again (RFC 6578, 3.2).
 	ErrToken = errors.New("calendar: the sync token does not hold")
 	// ErrLocked reports a collection that is sealed to a key which the person has lost.
-	ErrLocked = errors.New("calendar: sealed to a key that is not open")
+	ErrLocked = phrase.NewError(phrase.InUse, "cal.locked", "calendar: sealed to a key that is not open")
 	// ErrBooked reports that a room is not free.
-	ErrBooked = errors.New("calendar: it is booked at that time")
+	ErrBooked = phrase.NewError(phrase.InUse, "cal.booked", "calendar: it is booked at that time")
 	// ErrEndless reports a booking that does not end within ten years, so that it cannot be held against all others.
-	ErrEndless = errors.New("calendar: a booking needs an end")
+	ErrEndless = phrase.NewError(phrase.Invalid, "cal.endless", "calendar: a booking needs an end")
 	// ErrRule reports that a series with OtherRule cannot go to another day: the rule may name its days itself.
-	ErrRule = errors.New("calendar: the rule does not follow to another day")
+	ErrRule = phrase.NewError(phrase.Invalid, "cal.rule", "calendar: the rule does not follow to another day")
 	// ErrShared reports that a collection cannot be private while others use it.
-	ErrShared = errors.New("calendar: it is shared")
+	ErrShared = phrase.NewError(phrase.InUse, "cal.still-shared", "calendar: it is shared")
 	// ErrFeed reports an address that gives no calendar.
-	ErrFeed = errors.New("calendar: no calendar comes from that address")
+	ErrFeed = phrase.NewError(phrase.Invalid, "cal.feed.none", "calendar: no calendar comes from that address")
 )
 
 // UIDConflictError reports that another object has the UID, or that this one has another (RFC 4791, 5.3.2.1).
@@ -72,6 +75,9 @@ type UIDConflictError struct{ Name string }
 
 // Error implements error.
 func (*UIDConflictError) Error() string { return "calendar: the UID is that of another object" }
+
+// Unwrap returns the message for users.
+func (*UIDConflictError) Unwrap() error { return phrase.NewError(phrase.Exists, "cal.twice", "") }
 
 // Kind is what a collection holds.
 type Kind string

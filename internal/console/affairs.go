@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"errors"
-	"net/http"
 	"path"
 	"slices"
 	"strings"
@@ -168,15 +167,4 @@ func (c *call) publicCalendar(address string) (string, error) {
 		err = sentence("affairs.calendar.none")
 	}
 	return address, err
-}
-
-// explainAffairs is explain for what the association refuses. The status is 0 for other errors.
-func (c *call) explainAffairs(err error) (status int, text string) {
-	if e, ok := errors.AsType[*association.RefusedError](err); ok {
-		return http.StatusUnprocessableEntity, c.language.phrases().SentenceOr(&e.Why, e.Error())
-	}
-	return explainBy(err, []explanation{
-		{http.StatusNotFound, c.language.say("error.none"), []error{association.ErrNotFound}},
-		{http.StatusForbidden, c.language.say("error.forbidden"), []error{association.ErrDenied}},
-	})
 }

@@ -8,14 +8,22 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/calendar"
+	"grange/internal/calendar/ical"
+	"grange/internal/calendar/vcard"
+	"grange/internal/cluster/catalog"
 	"grange/internal/identity/people"
 	"grange/internal/lib/admission"
+	"grange/internal/lib/phrase"
 	"grange/internal/lib/quorum"
+	"grange/internal/lib/spool"
+	"grange/internal/mail/mta"
 	"grange/internal/netx/content"
 	"grange/internal/store"
 )
@@ -182,53 +190,73 @@ func (c *call) explain(err error) (status int, text string, known bool) {
 	if e, ok := errors.AsType[*admin.Error](err); ok {
 		return c.explainAdmin(e)
 	}
-	if status, text := c.explainMail(err); status != 0 {
-		return status, text, true
-	}
-	if status, text := c.explainCalendars(err); status != 0 {
-		return status, text, true
-	}
-	if status, text := c.explainAffairs(err); status != 0 {
-		return status, text, true
-	}
-	if status, text := c.explainThings(err); status != 0 {
-		return status, text, true
-	}
-	say := c.language.say
-	refused, isRefused := errors.AsType[*people.RefusedError](err)
-	slow, isSlow := errors.AsType[*people.SlowError](err)
-	own, isOwn := errors.AsType[sentence](err)
-	switch {
-	case isOwn:
-		return http.StatusUnprocessableEntity, say(string(own)), true
-	case isRefused:
-		return http.StatusUnprocessableEntity, say("refused." + string(refused.Code)), true
-	case isSlow:
+	if slow, ok := errors.AsType[*people.SlowError](err); ok {
 		c.w.Header().Set("Retry-After", strconv.Itoa(seconds(slow.Wait)))
 		return http.StatusTooManyRequests, c.language.wait(slow.Wait), true
-	case errors.Is(err, people.ErrRefused):
-		return http.StatusUnprocessableEntity, say("refused"), true
-	case errors.Is(err, people.ErrKeyClosed):
-		return http.StatusUnprocessableEntity, say("refused.key"), true
-	case errors.Is(err, errForbidden):
-		return http.StatusForbidden, say("error.forbidden"), true
-	case errors.Is(err, errNotAdmitted):
-		return http.StatusForbidden, say("error.groups"), true
-	case errors.Is(err, errForeign):
-		return http.StatusForbidden, say("error.foreign"), true
-	case errors.Is(err, errNoPage) || errors.Is(err, people.ErrNotFound):
-		return http.StatusNotFound, say("error.none"), true
-	case errors.Is(err, errForm):
-		return http.StatusBadRequest, say("error.form"), true
-	case errors.Is(err, store.ErrUnavailable):
-		c.w.Header().Set("Retry-After", "5")
-		return http.StatusServiceUnavailable, say("error.unavailable"), true
-	case errors.Is(err, admission.ErrBusy):
-		c.w.Header().Set("Retry-After", "5")
-		return http.StatusServiceUnavailable, say("error.busy"), true
-	default:
-		return http.StatusInternalServerError, say("error.ours"), false
 	}
+	if own, ok := errors.AsType[sentence](err); ok {
+		return http.StatusUnprocessableEntity, c.language.say(string(own)), true
+	}
+	if e, ok := errors.AsType[*phrase.Error](mta.UserError(err)); ok {
+		return statusOfRefusal(e), e.In(c.language.phrases()), true
+	}
+	for _, row := range plainErrors {
+		if !slices.ContainsFunc(row.errs, func(target error) bool { return errors.Is(err, target) }) {
+			continue
+		}
+		if row.status == http.StatusServiceUnavailable {
+			c.w.Header().Set("Retry-After", "5")
+		}
+		return row.status, c.language.say(string(row.text)), true
+	}
+	return http.StatusInternalServerError, c.language.say("error.ours"), false
+}
+
+// statusOfRefusal is the HTTP status for a service's error. With 422 the form is shown again.
+func statusOfRefusal(e *phrase.Error) int {
+	switch {
+	case errors.Is(e, calendar.ErrDenied), errors.Is(e, mta.ErrNotFound): // both are about what was typed
+		return http.StatusUnprocessableEntity
+	case e.Kind == phrase.NotFound:
+		return http.StatusNotFound
+	case e.Kind == phrase.Denied:
+		return http.StatusForbidden
+	case e.Kind == phrase.NoSpace:
+		return http.StatusInsufficientStorage
+	}
+	return http.StatusUnprocessableEntity
+}
+
+// plainErrors has the texts for errors that carry none: those of the store, of parsers and of the console itself.
+var plainErrors = []struct {
+	status int
+	text   sentence
+	errs   []error
+}{
+	{http.StatusNotFound, sentence("phrase.error.none"), []error{errNoPage, store.ErrNoBucket}},
+	{http.StatusForbidden, sentence("phrase.error.forbidden"), []error{errForbidden}},
+	{http.StatusForbidden, sentence("error.groups"), []error{errNotAdmitted}},
+	{http.StatusForbidden, sentence("error.foreign"), []error{errForeign}},
+	{http.StatusForbidden, sentence("files.sealed"), []error{store.ErrKeyNeeded}},
+	{http.StatusUnprocessableEntity, sentence("cal.unreadable"), []error{ical.ErrSyntax, ical.ErrObject, vcard.ErrSyntax}},
+	{http.StatusUnprocessableEntity, sentence("phrase.cal.limit"), []error{
+		ical.ErrTooManyAttendees, ical.ErrTooManyInstances,
+	}},
+	{http.StatusUnprocessableEntity, sentence("phrase.files.taken"), []error{store.ErrBucketExists, store.ErrBucketOwned}},
+	{http.StatusUnprocessableEntity, sentence("phrase.files.too-many"), []error{catalog.ErrLimit}},
+	{http.StatusUnprocessableEntity, sentence("files.too-large"), []error{store.ErrTooLarge}},
+	{http.StatusUnprocessableEntity, sentence("files.locked"), []error{store.ErrLocked}},
+	{http.StatusUnprocessableEntity, sentence("lock.refused"), []error{store.ErrFileLocked}},
+	{http.StatusUnprocessableEntity, sentence("files.not-empty"), []error{store.ErrNotEmpty}},
+	{http.StatusInsufficientStorage, sentence("files.quota"), []error{store.ErrQuota}},
+	{http.StatusInsufficientStorage, sentence("files.full"), []error{store.ErrNoSpace}},
+	{http.StatusRequestTimeout, sentence("files.broken-off"), []error{errBody}},
+	{http.StatusConflict, sentence("files.broken-off"), []error{
+		store.ErrSizeMismatch, store.ErrNoUpload, store.ErrInvalidPart, store.ErrPartTooSmall,
+	}},
+	{http.StatusBadRequest, sentence("error.form"), []error{errForm}},
+	{http.StatusServiceUnavailable, sentence("error.unavailable"), []error{store.ErrUnavailable}},
+	{http.StatusServiceUnavailable, sentence("error.busy"), []error{admission.ErrBusy, spool.ErrFull}},
 }
 
 // fieldOf names the field of a form that a refusal is about.
@@ -260,8 +288,10 @@ func (c *call) fail(err error) {
 		_ = c.reply(map[string]string{"error": text}, nil) // nor does this
 		return
 	}
-	if refused, ok := errors.AsType[*people.RefusedError](err); ok {
-		c.wrong = fieldOf[refused.Code]
+	for code, field := range fieldOf {
+		if code.Matches(err) {
+			c.wrong = field
+		}
 	}
 	again := status == http.StatusUnprocessableEntity || status == http.StatusTooManyRequests ||
 		status == http.StatusServiceUnavailable

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -14,7 +13,6 @@ import (
 
 	"grange/internal/calendar"
 	"grange/internal/calendar/ical"
-	"grange/internal/calendar/vcard"
 	"grange/internal/identity/people"
 	"grange/internal/lib/phrase"
 	"grange/internal/store/access"
@@ -305,7 +303,7 @@ func shareCollection(c *call, s *shelf) (err error) {
 	default:
 		right := map[string]calendar.Right{"read": calendar.Read, "write": calendar.Write}[how]
 		if err = s.In.Share(c.ctx, c.field("with"), right); errors.Is(err, calendar.ErrNotFound) {
-			err = calendar.GuestError(c.field("with"))
+			err = calendar.UnknownGuest(c.field("with"))
 		}
 	}
 	return c.saved(s.About("/settings"), err)
@@ -370,32 +368,3 @@ func (c *call) exportCollections(archive *zip.Writer) error {
 }
 
 func deleteCollection(c *call, s *shelf) error { return c.saved(s.URL("/all"), s.In.Delete(c.ctx)) }
-
-// explainCalendars is explain for what calendars and address books refuse. The status is 0 for other errors.
-func (c *call) explainCalendars(err error) (status int, text string) {
-	const refused = http.StatusUnprocessableEntity
-	say := c.language.say
-	if e, ok := errors.AsType[calendar.GuestError](err); ok {
-		return refused, say("cal.nobody", string(e))
-	}
-	if _, ok := errors.AsType[*calendar.UIDConflictError](err); ok {
-		return refused, say("cal.twice")
-	}
-	return explainBy(err, []explanation{
-		{http.StatusNotFound, say("cal.gone"), []error{calendar.ErrNotFound}},
-		{refused, say("error.forbidden"), []error{calendar.ErrDenied}},
-		{refused, say("files.taken"), []error{calendar.ErrExists}},
-		{refused, say("cal.invalid"), []error{calendar.ErrInvalid, calendar.ErrComponent}},
-		{refused, say("cal.unreadable"), []error{ical.ErrSyntax, ical.ErrObject, vcard.ErrSyntax}},
-		{refused, say("cal.limit"), []error{
-			calendar.ErrTooLarge, calendar.ErrTooMany, ical.ErrTooManyAttendees, ical.ErrTooManyInstances,
-		}},
-		{refused, say("cal.changed"), []error{calendar.ErrPrecondition}},
-		{refused, say("cal.locked"), []error{calendar.ErrLocked}},
-		{refused, say("cal.rule"), []error{calendar.ErrRule}},
-		{refused, say("cal.booked"), []error{calendar.ErrBooked}},
-		{refused, say("cal.endless"), []error{calendar.ErrEndless}},
-		{refused, say("cal.still-shared"), []error{calendar.ErrShared}},
-		{refused, say("cal.feed.none"), []error{calendar.ErrFeed}},
-	})
-}

@@ -1,14 +1,7 @@
 package console
 
 import (
-	"errors"
-	"net/http"
-
-	"grange/internal/cluster/catalog"
-	"grange/internal/files"
-	"grange/internal/store"
 	"grange/internal/store/access"
-	"grange/internal/web/site"
 )
 
 // hasAccount is what it takes to ask for the pages of one's things. Whose a bucket is, and what may be done in it, is
@@ -79,56 +72,4 @@ var thingsRoutes = []*route{
 	form("/devices", "delete", access.PeopleChangePerson, deleteSSHKey),
 	page("/devices/key", access.PeopleChangePerson, showNewSSHKey).afterLogin(),
 	form("/devices/key", "", access.PeopleChangePerson, addSSHKey).afterLogin(),
-}
-
-// explainThings is explain for what files and sites refuse. The status is 0 for other errors.
-func (c *call) explainThings(err error) (status int, text string) {
-	const refused = http.StatusUnprocessableEntity
-	say := c.language.say
-	if e, ok := errors.AsType[*site.RefusedError](err); ok {
-		if e.Code == "" {
-			return refused, say("site.refused", e.Message)
-		}
-		return refused, say("site.refused." + string(e.Code))
-	}
-	return explainBy(err, []explanation{
-		{http.StatusNotFound, say("error.none"), []error{files.ErrNotFound, site.ErrNoSite, store.ErrNoBucket}},
-		{http.StatusNotFound, say("share.gone"), []error{files.ErrNoLink}},
-		{http.StatusForbidden, say("share.again"), []error{files.ErrNoPass}},
-		{http.StatusForbidden, say("error.forbidden"), []error{files.ErrDenied}},
-		{http.StatusForbidden, say("files.sealed"), []error{store.ErrKeyNeeded}},
-		{refused, say("share.wrong"), []error{files.ErrPassword}},
-		{refused, say("files.bad-name"), []error{files.ErrPath}},
-		{refused, say("files.taken"), []error{files.ErrExists, store.ErrBucketExists, store.ErrBucketOwned}},
-		{refused, say("files.too-many"), []error{files.ErrTooMany, catalog.ErrLimit}},
-		{refused, say("files.too-large"), []error{store.ErrTooLarge}},
-		{refused, say("files.locked"), []error{store.ErrLocked}},
-		{refused, say("lock.refused"), []error{store.ErrFileLocked}},
-		{refused, say("files.not-empty"), []error{store.ErrNotEmpty}},
-		{http.StatusInsufficientStorage, say("files.quota"), []error{store.ErrQuota}},
-		{http.StatusInsufficientStorage, say("files.full"), []error{store.ErrNoSpace}},
-		{http.StatusInsufficientStorage, say("share.full"), []error{files.ErrLinkFull}},
-		{http.StatusRequestTimeout, say("files.broken-off"), []error{errBody}},
-		{http.StatusConflict, say("files.broken-off"), []error{
-			store.ErrSizeMismatch, store.ErrNoUpload, store.ErrInvalidPart, store.ErrPartTooSmall,
-		}},
-	})
-}
-
-// explanation is what some errors mean to who asks.
-type explanation struct {
-	status int
-	text   string
-	errs   []error
-}
-
-func explainBy(err error, rows []explanation) (status int, text string) {
-	for _, row := range rows {
-		for _, known := range row.errs {
-			if errors.Is(err, known) {
-				return row.status, row.text
-			}
-		}
-	}
-	return 0, ""
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
 )
 
 // joinPage is what the page of an invitation shows.
@@ -56,7 +57,7 @@ func (c *call) recoverable() (bool, error) {
 // nameAnswer says whether somebody new could have a name.
 func (c *call) nameAnswer(name string) (text string, free bool, err error) {
 	err = c.server.o.People.CheckName(c.ctx, name)
-	if _, refused := errors.AsType[*people.RefusedError](err); refused {
+	if _, refused := phrase.AsRefusal(err); refused {
 		_, text, _ = c.explain(err)
 		return text, false, nil
 	}

@@ -74,7 +74,7 @@ func createKey(c *call) error {
 	}
 	whose, reads := &all[i], c.field("reads") != ""
 	if len(whose.Keys) >= keysMax {
-		return sentence("files.too-many")
+		return sentence("phrase.files.too-many")
 	}
 	o := catalog.KeyOptions{Name: strings.TrimSpace(c.field("name")), Account: whose.Account.Name}
 	o.Narrowed = bucket != "" || reads
@@ -93,7 +93,7 @@ func createKey(c *call) error {
 	}
 	k, err := c.server.o.People.CreateAccessKey(c.ctx, c.actor(), o)
 	if errors.Is(err, catalog.ErrInvalid) {
-		return sentence("refused.TextInvalid")
+		return sentence("phrase.refused.TextInvalid")
 	}
 	if err != nil {
 		return err

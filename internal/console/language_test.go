@@ -15,6 +15,7 @@ import (
 
 	"grange/internal/identity/people"
 	"grange/internal/lib/i18n"
+	"grange/internal/lib/phrase"
 )
 
 // constants are those of a type in a package beside this one.
@@ -54,17 +55,18 @@ func constants(t *testing.T, dir, typeName string) (values []string) {
 func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
 	wanted := map[string]bool{}
 	for prefix, values := range map[string][]string{
-		"refused.": constants(t, "../identity/people", "Code"), "did.": constants(t, "../identity/audit", "Action"),
-		"purpose.": constants(t, "../identity/people", "Purpose"), "field.": constants(t, ".", "Field"),
+		"phrase.refused.": constants(t, "../identity/people", "Code"),
+		"did.":            constants(t, "../identity/audit", "Action"),
+		"purpose.":        constants(t, "../identity/people", "Purpose"), "field.": constants(t, ".", "Field"),
 		"role.": constants(t, "../mail/mailbox", "Role"), "rule.": constants(t, "../mail/mailbox/filter", "Field"),
 		"import.": constants(t, "../mail/mailbox/migrate", "State"),
 		"office.": constants(t, "../association", "Office"), "status.": constants(t, "../association", "Status"),
 		"statuses.":   constants(t, "../association", "Status"),
 		"booking.as.": constants(t, ".", "bookingKind"), "export.": constants(t, "../association/books", "Format"),
-		"assembly.is.":  constants(t, "../association/vote", "Stage"),
-		"grant.":        constants(t, "../identity/people", "GrantKind"),
-		"site.refused.": constants(t, "../web/site", "Code"),
-		"state.":        {string(people.Suspended), string(people.Leaving), string(people.Erased)},
+		"assembly.is.":         constants(t, "../association/vote", "Stage"),
+		"grant.":               constants(t, "../identity/people", "GrantKind"),
+		"phrase.site.refused.": constants(t, "../web/site", "Code"),
+		"state.":               {string(people.Suspended), string(people.Leaving), string(people.Erased)},
 	} {
 		for _, value := range values {
 			wanted[prefix+value] = true
@@ -96,8 +98,10 @@ func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
 			t.Errorf("there is no text %q", key)
 		}
 	}
-	for _, key := range i18n.MustLoad("en", i18n.Console).Keys() { // phrases have a test of their own
-		if !wanted[key] {
+	for _, key := range catalog.Keys() {
+		// Phrases have a test of their own, except those whose keys end in the code of a refusal.
+		elsewhere := strings.HasPrefix(key, phrase.Prefix) || strings.HasPrefix(key, i18n.CountPrefix)
+		if !wanted[key] && (!elsewhere || regexp.MustCompile(`refused\.[A-Z]`).MatchString(key)) {
 			t.Errorf("nothing uses the text %q", key)
 		}
 	}

@@ -67,13 +67,13 @@ func (c *call) explainAdmin(e *admin.Error) (status int, text string, known bool
 	say := c.language.say
 	switch {
 	case e.Code == admin.Unauthorized:
-		return http.StatusForbidden, say("error.forbidden"), true
+		return http.StatusForbidden, say("phrase.error.forbidden"), true
 	case e.Code == admin.Internal:
 		return http.StatusInternalServerError, say("error.ours"), false
 	case e.Code == admin.Unavailable:
 		return http.StatusServiceUnavailable, say("ops.unavailable", e.Message), true
 	case e.Code == admin.NotFound && c.r.Method != http.MethodPost:
-		return http.StatusNotFound, say("error.none"), true
+		return http.StatusNotFound, say("phrase.error.none"), true
 	default:
 		return http.StatusUnprocessableEntity, say("ops.refused", e.Message), true
 	}

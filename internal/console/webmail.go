@@ -2,9 +2,7 @@ package console
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -12,7 +10,6 @@ import (
 
 	"grange/internal/lib/spool"
 	"grange/internal/mail/mailbox"
-	"grange/internal/mail/mailbox/filter"
 	"grange/internal/mail/mailbox/migrate"
 	"grange/internal/mail/mta"
 	"grange/internal/store/access"
@@ -192,30 +189,3 @@ func (d *desk) letterBy(ref string) (letter, error) {
 
 // tellMailState lets a page ask whether it is old.
 func tellMailState(c *call, d *desk) error { return c.reply(strconv.FormatUint(d.Now.ModSeq, 10), nil) }
-
-// explainMail is explain for what mail refuses. The status is 0 for other errors.
-func (c *call) explainMail(err error) (status int, text string) {
-	const refused = http.StatusUnprocessableEntity
-	say := c.language.say
-	if e, ok := errors.AsType[*filter.ScriptError](err); ok {
-		return refused, say("mail.script.wrong", e.Text)
-	}
-	if e, ok := errors.AsType[addressError](err); ok {
-		return refused, say("mail.no-address", string(e))
-	}
-	if text := c.explainMTA(err); text != "" {
-		return refused, text
-	}
-	return explainBy(err, []explanation{
-		{http.StatusNotFound, say("mail.gone"), []error{mailbox.ErrNoMessage, mailbox.ErrNoFolder, mailbox.ErrNoMailbox}},
-		{http.StatusForbidden, say("error.forbidden"), []error{mailbox.ErrDenied}},
-		{http.StatusServiceUnavailable, say("error.busy"), []error{spool.ErrFull}},
-		{refused, say("files.taken"), []error{mailbox.ErrExists}},
-		{refused, say("mail.invalid"), []error{mailbox.ErrInvalid}},
-		{refused, say("mail.limit"), []error{mailbox.ErrLimit}},
-		{refused, say("mail.move.unreachable"), []error{migrate.ErrUnreachable}},
-		{refused, say("mail.move.refused"), []error{migrate.ErrRefused}},
-		{refused, say("mail.move.unpack"), []error{migrate.ErrZIPTooLarge}},
-		{refused, say("mail.move.damaged"), []error{migrate.ErrDamaged}},
-	})
-}

@@ -1,13 +1,11 @@
 package console
 
 import (
-	"errors"
 	"slices"
 	"strings"
 
 	"grange/internal/identity/people"
 	"grange/internal/mail/mta"
-	"grange/internal/mail/mta/dsn"
 )
 
 type addressesPage struct {
@@ -68,23 +66,4 @@ func changeAddresses(c *call, d *desk) (err error) {
 		return err
 	}
 	return c.done("saved", d.URL("/addresses"))
-}
-
-// explainMTA says why a message is not sent; "" for other errors.
-func (c *call) explainMTA(err error) string {
-	status, refused := errors.AsType[*dsn.Status](err)
-	switch say := c.language.say; {
-	case errors.Is(err, mta.ErrNotFound):
-		return say("mail.no-such-address")
-	case !refused:
-		return ""
-	case errors.Is(err, mta.ErrLimit):
-		return say("mail.too-many")
-	case errors.Is(err, mta.ErrStopped):
-		return say("mail.stopped")
-	case status.Enhanced == "5.1.1":
-		return say("mail.unknown", status.Text)
-	default:
-		return say("mail.not-sent", status.Text)
-	}
 }

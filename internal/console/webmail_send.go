@@ -72,7 +72,7 @@ func (c *call) readWriting(w *writing, form *multipart.Reader) error {
 		if part.FileName() == "" {
 			text, err := io.ReadAll(c.share.Reader(io.LimitReader(incoming{part}, left+1)))
 			if left -= int64(len(text)); err != nil || left < 0 {
-				return cmp.Or(err, error(sentence("mail.limit")))
+				return cmp.Or(err, error(sentence("phrase.mail.limit")))
 			}
 			w.form.Add(part.FormName(), strings.ToValidUTF8(string(text), "\uFFFD"))
 			continue
@@ -86,7 +86,7 @@ func (c *call) readWriting(w *writing, form *multipart.Reader) error {
 			Name: part.FileName(), MediaType: part.Header.Get("Content-Type"), Content: message.Reader(f),
 		})
 	}
-	return sentence("mail.limit")
+	return sentence("phrase.mail.limit")
 }
 
 func receiveDraft(c *call, d *desk) error {

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"grange/internal/lib/phrase"
 	"grange/internal/mail/mailbox"
 	"grange/internal/mail/message"
 	"grange/internal/mail/mta"
@@ -59,12 +60,6 @@ func addressLine(all []message.Address) string {
 	return strings.Join(texts, ", ")
 }
 
-// addressError is what was typed for recipients.
-type addressError string
-
-// Error implements error.
-func (addressError) Error() string { return "console: not an address" }
-
 func parseAddressLine(line string) ([]*mail.Address, error) {
 	if line = strings.Trim(line, " ,;"); line == "" {
 		return nil, nil
@@ -74,7 +69,7 @@ func parseAddressLine(line string) ([]*mail.Address, error) {
 			return all, nil
 		}
 	}
-	return nil, addressError(line)
+	return nil, &phrase.Error{Phrase: phrase.New("mail.no-address", line)}
 }
 
 func showDraft(c *call, d *desk) (err error) {

@@ -25,6 +25,7 @@ import (
 	"grange/internal/lib/admission"
 	"grange/internal/lib/id"
 	"grange/internal/lib/panics"
+	"grange/internal/lib/phrase"
 	"grange/internal/lib/spool"
 	"grange/internal/store"
 	"grange/internal/store/access"
@@ -33,15 +34,15 @@ import (
 
 var (
 	// ErrNotFound reports that there is no such bucket, file or folder, or none for who asks.
-	ErrNotFound = errors.New("files: not found")
+	ErrNotFound = phrase.NewError(phrase.NotFound, "error.none", "files: not found")
 	// ErrDenied reports something that who asks may not do in a tree.
-	ErrDenied = errors.New("files: not allowed")
+	ErrDenied = phrase.NewError(phrase.Denied, "error.forbidden", "files: not allowed")
 	// ErrPath reports a name that no new file or folder can have.
-	ErrPath = errors.New("files: not a path")
+	ErrPath = phrase.NewError(phrase.Invalid, "files.bad-name", "files: not a path")
 	// ErrExists reports that another file has the name.
-	ErrExists = errors.New("files: the name is taken")
+	ErrExists = phrase.NewError(phrase.Exists, "files.taken", "files: the name is taken")
 	// ErrTooMany reports more files, links or buckets than there can be.
-	ErrTooMany = errors.New("files: too many")
+	ErrTooMany = phrase.NewError(phrase.Invalid, "files.too-many", "files: too many")
 )
 
 const (

@@ -20,6 +20,7 @@ import (
 	"grange/internal/cluster/index/object"
 	"grange/internal/identity/people"
 	"grange/internal/lib/id"
+	"grange/internal/lib/phrase"
 	"grange/internal/store"
 	"grange/internal/store/access"
 	"grange/internal/store/record"
@@ -27,13 +28,13 @@ import (
 
 var (
 	// ErrNoLink reports a link that never was, has ended, was revoked, or whose maker could not make it any more.
-	ErrNoLink = errors.New("files: the link does not hold")
+	ErrNoLink = phrase.NewError(phrase.NotFound, "share.gone", "files: the link does not hold")
 	// ErrNoPass reports that a visitor has to get a pass first: see Files.Admit.
-	ErrNoPass = errors.New("files: the visitor has no pass")
+	ErrNoPass = phrase.NewError(phrase.Denied, "share.again", "files: the visitor has no pass")
 	// ErrPassword reports a wrong password for a link.
-	ErrPassword = errors.New("files: wrong password")
+	ErrPassword = phrase.NewError(phrase.Invalid, "share.wrong", "files: wrong password")
 	// ErrLinkFull reports that a link has taken as many bytes as it may.
-	ErrLinkFull = errors.New("files: the link takes no more")
+	ErrLinkFull = phrase.NewError(phrase.NoSpace, "share.full", "files: the link takes no more")
 )
 
 const (

@@ -20,9 +20,13 @@ var phraseMakers = []struct {
 }{
 	{regexp.MustCompile(`^phrase\.New$|\.Advise$`), 0, 0},
 	{regexp.MustCompile(`^(admin\.|health\.)?Found$`), 1, 0},
+	{regexp.MustCompile(`^phrase\.NewError$`), 1, -1},
 	{regexp.MustCompile(`\.Extend$`), 0, 1},
 	{regexp.MustCompile(`^v\.of$`), 2, 1},
 }
+
+// refusalCode matches the keys that are built from a code. The tests of the console check those.
+var refusalCode = regexp.MustCompile(`refused\.[A-Z]`)
 
 // The tests of i18n hold that other languages have all texts that English has.
 func TestEveryPhraseHasItsTextAndEveryTextIsUsed(t *testing.T) {
@@ -51,7 +55,7 @@ func TestEveryPhraseHasItsTextAndEveryTextIsUsed(t *testing.T) {
 		})
 	}
 	for _, key := range texts.Keys() {
-		if !literals[key] && !strings.HasPrefix(key, i18n.CountPrefix) {
+		if !literals[key] && !strings.HasPrefix(key, i18n.CountPrefix) && !refusalCode.MatchString(key) {
 			t.Errorf("nothing uses the text %q", key)
 		}
 	}

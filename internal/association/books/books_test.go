@@ -18,6 +18,7 @@ import (
 	"grange/internal/identity/people"
 	"grange/internal/lib/kv"
 	"grange/internal/lib/kv/mem"
+	"grange/internal/lib/phrase"
 	"grange/internal/mail/mailbox/mailboxtest"
 	"grange/internal/ops/backup"
 	"grange/internal/ops/backup/repo"
@@ -98,7 +99,7 @@ func (w *world) equal(got, want any) {
 
 func (w *world) refused(err error, why string) {
 	w.t.Helper()
-	if _, ok := errors.AsType[*association.RefusedError](err); !ok || !strings.Contains(err.Error(), why) {
+	if _, ok := phrase.AsRefusal(err); !ok || !strings.Contains(err.Error(), why) {
 		w.t.Errorf("got %v, want a refusal with %q", err, why)
 	}
 }

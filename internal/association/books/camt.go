@@ -89,7 +89,7 @@ func readCAMT(text string) (*statement, error) {
 				err = s.addCAMT(number, &e)
 			}
 		}
-		if _, refused := errors.AsType[*association.RefusedError](err); refused {
+		if _, refused := phrase.AsRefusal(err); refused {
 			return nil, atLine(number, err)
 		} else if err != nil {
 			return nil, association.Refuse(phrase.New("books.format"))

@@ -3,7 +3,6 @@ package books
 import (
 	"cmp"
 	"context"
-	"errors"
 	"math"
 	"strings"
 
@@ -212,7 +211,7 @@ func (in *importer) book(ctx context.Context, p *Proposal, e *Entry, register bo
 			return association.Refuse(phrase.New("affairs.too-many"))
 		}
 		has, err := in.checkOpening(ctx, e, parts)
-		if _, refused := errors.AsType[*association.RefusedError](err); refused && has == in.openingSums[p.Day] {
+		if _, refused := phrase.AsRefusal(err); refused && has == in.openingSums[p.Day] {
 			in.Known++
 			return nil
 		} else if err != nil {

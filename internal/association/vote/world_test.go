@@ -11,6 +11,7 @@ import (
 	"grange/internal/association/associationtest"
 	"grange/internal/association/vote/tally"
 	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
 	"grange/internal/mail/mailbox/mailboxtest"
 	"grange/internal/store"
 	"grange/internal/store/storetest"
@@ -132,7 +133,7 @@ const denied = "denied"
 // refused wants a refusal by the key of its phrase, or denied.
 func (w *world) refused(key string, err error) {
 	w.t.Helper()
-	if e, ok := errors.AsType[*association.RefusedError](err); ok && e.Why.Key == key {
+	if phrase.HasKey(err, key) {
 		return
 	}
 	if key != denied || !errors.Is(err, association.ErrDenied) {

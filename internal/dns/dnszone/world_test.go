@@ -13,7 +13,7 @@ import (
 	"github.com/miekg/dns"
 
 	"grange/internal/dns/dnszone/zonefile"
-	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
 	"grange/internal/mail/mailbox/mailboxtest"
 	"grange/internal/mail/mta"
 	"grange/internal/mail/mta/mtatest"
@@ -119,7 +119,7 @@ func (w *world) want(question string, values ...string) {
 
 func (w *world) wantRefusal(err error, text string) {
 	w.t.Helper()
-	_, refused := errors.AsType[*people.RefusedError](err)
+	_, refused := phrase.AsRefusal(err)
 	if !refused && !errors.Is(err, ErrNotFound) || !strings.Contains(err.Error(), text) {
 		w.t.Errorf("got %v, want a refusal with %q", err, text)
 	}

@@ -42,7 +42,7 @@ const (
 var ErrNotFound = errors.New("not found")
 
 func refuse(format string, args ...any) error {
-	return &people.RefusedError{Code: people.TextInvalid, Message: fmt.Sprintf(format, args...)}
+	return people.TextInvalid.Errorf(format, args...)
 }
 
 // Zone is a domain for which the nodes are the name servers. Names have no final dot.
@@ -130,7 +130,7 @@ func (s *Service) AddZone(ctx context.Context, by people.Actor, domain string, o
 		case err != nil:
 			return err
 		case slices.ContainsFunc(others, func(other *Zone) bool { return other.Name == name }):
-			return &people.RefusedError{Code: people.NameTaken, Message: "the zone " + name + " exists already"}
+			return people.NameTaken.Errorf("the zone %s exists already", name)
 		case len(others) >= maxZones:
 			return refuse("a cluster has at most %d zones", maxZones)
 		}
@@ -232,8 +232,8 @@ func (s *Service) RemoveZone(ctx context.Context, by people.Actor, domain string
 		}
 		for _, other := range others {
 			if other.Name != z.Name && dns.IsSubDomain(z.origin(), other.ServerDomain+".") {
-				return &people.RefusedError{Code: people.NotNow, Message: fmt.Sprintf(
-					"the name servers of %s are named in %s: change that first with \"grange dns zone change\"", other.Name, z.Name)}
+				return people.NotNow.Errorf(
+					"the name servers of %s are named in %s: change that first with \"grange dns zone change\"", other.Name, z.Name)
 			}
 		}
 		_, revision, err := loadOptional[ownRecords](e.View, recordsSetting+z.Name)
@@ -262,7 +262,7 @@ func (s *Service) AddSecondary(
 	added := Secondary{Host: host, Notify: notify, Secret: base64.StdEncoding.EncodeToString(secret)}
 	return added, s.amendZone(ctx, by, domain, func(e *people.Amendment, z *Zone) error {
 		if z.secondary(host) >= 0 {
-			return &people.RefusedError{Code: people.NameTaken, Message: host + " is a secondary of " + z.Name + " already"}
+			return people.NameTaken.Errorf("%s is a secondary of %s already", host, z.Name)
 		}
 		if len(z.Secondaries) >= maxSecondaries {
 			return refuse("a zone has at most %d secondaries", maxSecondaries)

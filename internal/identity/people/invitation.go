@@ -270,7 +270,7 @@ func (s *People) RecoveryLink(
 	return made, code, err
 }
 
-// Invitation looks an invitation up by its code. It is a RefusedError when it does not hold.
+// Invitation looks an invitation up by its code. It is a *phrase.Error when it does not hold.
 func (s *People) Invitation(ctx context.Context, code string) (*Invitation, error) {
 	v, err := s.o.Catalog.Read(ctx)
 	if err != nil {

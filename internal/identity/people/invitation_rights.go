@@ -9,6 +9,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
 	"grange/internal/lib/format"
+	"grange/internal/lib/phrase"
 )
 
 // minManagerInvitations is the least allowance of invitations for the manager of a group.
@@ -116,7 +117,7 @@ func (i *Invitation) hasLapsed(v catalog.View) (bool, error) {
 		return false, err
 	}
 	allowance, err := invitationAllowance(v, issuer, i.Groups, &r)
-	if _, refused := errors.AsType[*RefusedError](err); refused {
+	if _, refused := phrase.AsRefusal(err); refused {
 		return true, nil
 	}
 	return allowance == 0, err

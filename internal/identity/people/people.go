@@ -165,7 +165,7 @@ func (e *edit) newAccount(a *id.Account, name, title string, bytesMax int64) err
 	return nil
 }
 
-// CheckName tells whether somebody new could have a name; if not, it is a RefusedError. Who takes it first has it.
+// CheckName tells whether somebody new could have a name; if not, it is a *phrase.Error. Who takes it first has it.
 func (s *People) CheckName(ctx context.Context, name string) error {
 	v, err := s.o.Catalog.Read(ctx)
 	if err != nil {

@@ -77,7 +77,7 @@ func (w *world) logIn() *people.Session {
 // refused checks that an error has a code.
 func (w *world) refused(what string, err error, code people.Code) {
 	w.Helper()
-	if !errors.Is(err, &people.RefusedError{Code: code}) {
+	if !code.Matches(err) {
 		w.Errorf("%s: %v, want %s", what, err, code)
 	}
 }

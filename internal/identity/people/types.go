@@ -9,36 +9,21 @@ import (
 
 	"grange/internal/identity/audit"
 	"grange/internal/lib/id"
+	"grange/internal/lib/phrase"
 )
 
 var (
 	// ErrNotFound reports that there is no such person, group or invitation.
-	ErrNotFound = errors.New("people: not found")
+	ErrNotFound = phrase.NewError(phrase.NotFound, "error.none", "there is no such person or group")
 	// ErrRefused reports a wrong name, password, code or session, without telling which it was.
-	ErrRefused = errors.New("people: name or password is wrong")
+	ErrRefused = phrase.NewError(phrase.Invalid, "refused", "people: name or password is wrong")
 	// ErrCodeNeeded reports that the password was right, and a second factor is missing.
 	ErrCodeNeeded = errors.New("people: a code of the second factor is needed")
 	// ErrKeyClosed reports that the session cannot open the person's private key.
-	ErrKeyClosed = errors.New("people: the private key is not open in this session")
+	ErrKeyClosed = phrase.NewError(phrase.InUse, "refused.key", "people: the private key is not open in this session")
 )
 
-// RefusedError says in a sentence why something cannot be done, and what to do instead. Code tells the cases apart for
-// those who say it in another language.
-type RefusedError struct {
-	Code    Code
-	Message string
-}
-
-// Error is the sentence.
-func (e *RefusedError) Error() string { return e.Message }
-
-// Is matches on the code.
-func (e *RefusedError) Is(target error) bool {
-	t, ok := target.(*RefusedError)
-	return ok && t.Code == e.Code
-}
-
-// Code is the kind of a RefusedError.
+// Code names the reason for a refusal. Its message is the phrase "refused." followed by the code.
 type Code string
 
 // The codes.
@@ -73,9 +58,25 @@ const (
 	NotConfirmed          Code = "NotConfirmed"        // see Person.Unconfirmed
 )
 
-func refuse(c Code, format string, args ...any) error {
-	return &RefusedError{c, fmt.Sprintf(format, args...)}
+// Errorf returns a *phrase.Error for the code. The formatted text is its English detail.
+func (c Code) Errorf(format string, args ...any) error {
+	kind := phrase.Invalid
+	switch c {
+	case NameTaken, NameUsed, MailDomainTaken, MailAddressTaken:
+		kind = phrase.Exists
+	case LastAdministrator, NotNow, MailDomainInUse:
+		kind = phrase.InUse
+	default:
+	}
+	return phrase.NewError(kind, c.phraseKey(), fmt.Sprintf(format, args...))
 }
+
+// Matches reports whether err is a refusal with the code.
+func (c Code) Matches(err error) bool { return phrase.HasKey(err, c.phraseKey()) }
+
+func (c Code) phraseKey() string { return "refused." + string(c) }
+
+func refuse(c Code, format string, args ...any) error { return c.Errorf(format, args...) }
 
 // SlowError reports that too many wrong passwords came: Wait is how long until the next is looked at.
 type SlowError struct{ Wait time.Duration }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"grange/internal/lib/phrase"
 	"grange/internal/mail/message"
 	"grange/internal/store"
 )
@@ -14,23 +15,23 @@ import (
 // trouble of the store: the client should come back later.
 var (
 	// ErrNoMailbox reports a person who has left or never was, or a group that has no account or is not the caller's.
-	ErrNoMailbox = errors.New("mailbox: no such mailbox")
+	ErrNoMailbox = phrase.NewError(phrase.NotFound, "mail.gone", "mailbox: no such mailbox")
 	// ErrNoKey reports a person who never logged in: there is no key yet to seal mail to.
 	ErrNoKey = errors.New("mailbox: the person has no key yet")
 	// ErrQuota reports that the account is full.
 	ErrQuota = store.ErrQuota
 	// ErrNoFolder reports a folder that does not exist, or that the caller may not know of.
-	ErrNoFolder = errors.New("mailbox: no such folder")
+	ErrNoFolder = phrase.NewError(phrase.NotFound, "mail.gone", "mailbox: no such folder")
 	// ErrNoMessage reports a message that is gone for good.
-	ErrNoMessage = errors.New("mailbox: no such message")
+	ErrNoMessage = phrase.NewError(phrase.NotFound, "mail.gone", "mailbox: no such message")
 	// ErrExists reports that another folder has the name or the role.
-	ErrExists = errors.New("mailbox: the folder exists")
+	ErrExists = phrase.NewError(phrase.Exists, "files.taken", "mailbox: the folder exists")
 	// ErrInvalid reports a name, flag or role that cannot be, or what cannot be done to the inbox.
-	ErrInvalid = errors.New("mailbox: not valid")
+	ErrInvalid = phrase.NewError(phrase.Invalid, "mail.invalid", "mailbox: not valid")
 	// ErrDenied reports that the caller lacks a right.
-	ErrDenied = errors.New("mailbox: not permitted")
+	ErrDenied = phrase.NewError(phrase.Denied, "error.forbidden", "mailbox: not permitted")
 	// ErrLimit reports that one of the limits below would be passed.
-	ErrLimit = errors.New("mailbox: too many, or too large")
+	ErrLimit = phrase.NewError(phrase.Invalid, "mail.limit", "mailbox: too many, or too large")
 )
 
 // Limits of a mailbox.

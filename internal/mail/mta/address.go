@@ -165,17 +165,17 @@ func OwnAddresses(v catalog.View, personID string) (own []string, err error) {
 func (a *Address) check() error {
 	switch {
 	case len(a.Forward) > forwardsMax:
-		return refuse(people.TooMany, "an address forwards to at most %d others: make a group", forwardsMax)
+		return people.TooMany.Errorf("an address forwards to at most %d others: make a group", forwardsMax)
 	case !printable(a.Note):
-		return refuse(people.TextInvalid, "a note is one short line")
+		return people.TextInvalid.Errorf("a note is one short line")
 	case a.MembersOnly && a.Owner.Group == "":
-		return refuse(people.TextInvalid, "only the address of a group can be for members only")
+		return people.TextInvalid.Errorf("only the address of a group can be for members only")
 	case a.Owner == Owner{} && len(a.Forward) == 0:
-		return refuse(people.TextInvalid, "say who gets the mail: a person, a group, or an address to forward to")
+		return people.TextInvalid.Errorf("say who gets the mail: a person, a group, or an address to forward to")
 	}
 	for _, to := range a.Forward {
 		if p, ok := parsePath(to); !ok || p.base() == a.Address {
-			return refuse(people.EmailInvalid, "mail cannot be forwarded to %q", to)
+			return people.EmailInvalid.Errorf("mail cannot be forwarded to %q", to)
 		}
 	}
 	return nil
@@ -207,8 +207,7 @@ func (m *MTA) AddThrowaway(ctx context.Context, by people.Actor, note string) (*
 func (m *MTA) addAddress(ctx context.Context, by people.Actor, a *Address) (*Address, error) {
 	p, _ := parsePath(a.Address)
 	if !localPart.MatchString(strings.ToLower(p.local)) || len(p.local) > 64 {
-		return nil, refuse(people.EmailInvalid,
-			"%q is no address that can be given: write it as ada@example.org, with letters, digits, dots and hyphens", a.Address)
+		return nil, people.EmailInvalid.Errorf("%q is no address that can be given: write it as ada@example.org, with letters, digits, dots and hyphens", a.Address)
 	}
 	a.Address, a.Created = p.base(), m.o.Now().UTC()
 	m.noteForwarder(a, by)
@@ -222,15 +221,15 @@ func (m *MTA) addAddress(ctx context.Context, by people.Actor, a *Address) (*Add
 		case err != nil:
 			return err
 		case d == nil:
-			return refuse(people.MailDomainInvalid, "%s is none of our mail domains: add it first", p.domain)
+			return people.MailDomainInvalid.Errorf("%s is none of our mail domains: add it first", p.domain)
 		case !actsFor(e.View, by, a.Owner) || !a.Throwaway && !actsFor(e.View, by, d.Owner):
 			return errNotAllowed
 		case ever >= addressesPerOwner && !actsFor(e.View, by, Owner{}):
-			return refuse(people.TooMany, "an administrator has to add more than %d addresses", addressesPerOwner)
+			return people.TooMany.Errorf("an administrator has to add more than %d addresses", addressesPerOwner)
 		case before != nil && !before.Removed:
-			return refuse(people.MailAddressTaken, "the address %s is taken", a.Address)
+			return people.MailAddressTaken.Errorf("the address %s is taken", a.Address)
 		case before != nil && before.Owner != a.Owner && before.Owner != Owner{} && !isRole(p.user()):
-			return refuse(people.MailAddressTaken, "the address %s was somebody's, and is given to nobody else", a.Address)
+			return people.MailAddressTaken.Errorf("the address %s was somebody's, and is given to nobody else", a.Address)
 		}
 		e.Set(domainSetting+d.Name, record.Encode(d), domainRevision) // so that it is not removed meanwhile
 		e.Set(addressSetting+key, record.Encode(a), revision)

@@ -29,7 +29,7 @@ func (o Owner) id() string { return cmp.Or(o.Person, o.Group) }
 func (o Owner) name(v catalog.View) (string, error) {
 	switch all := (people.Snapshot{View: v}); {
 	case o.Person != "" && o.Group != "":
-		return "", refuse(people.TextInvalid, "name a person or a group, not both")
+		return "", people.TextInvalid.Errorf("name a person or a group, not both")
 	case o.Person != "":
 		p, err := all.Person(o.Person)
 		if err != nil {
@@ -71,7 +71,7 @@ func actsFor(v catalog.View, by people.Actor, o Owner) bool {
 	return p.IsAdministrator() || o.Person == p.ID || err == nil && slices.Contains(g.Managers, p.ID)
 }
 
-var errNotAllowed = refuse(people.MailNotAllowed, "only an administrator can do this")
+var errNotAllowed = people.MailNotAllowed.Errorf("only an administrator can do this")
 
 // Domain is one whose mail is ours.
 type Domain struct {
@@ -104,15 +104,15 @@ type Exit struct {
 
 func (e *Exit) check() error {
 	if _, err := netip.ParseAddr(e.Source); e.Source != "" && (err != nil || len(e.Nodes) == 0) {
-		return refuse(people.TextInvalid, "a source is an IP address, and needs the node that has it")
+		return people.TextInvalid.Errorf("a source is an IP address, and needs the node that has it")
 	}
 	for _, name := range []string{e.Host, strings.ReplaceAll(e.SPFInclude, "_", "")} {
 		if name != "" && !domainName.MatchString(name) {
-			return refuse(people.MailDomainInvalid, "%q is no domain name in lower case", name)
+			return people.MailDomainInvalid.Errorf("%q is no domain name in lower case", name)
 		}
 	}
 	if r := e.Relay; r != nil && (r.Host == "" || r.Port == 0 || (r.User == "") != (r.Password == "")) {
-		return refuse(people.TextInvalid, "a relay needs a host and a port; a user and a password go together")
+		return people.TextInvalid.Errorf("a relay needs a host and a port; a user and a password go together")
 	}
 	return nil
 }
@@ -183,7 +183,7 @@ func Proof(domain string, o Owner) Record {
 func (m *MTA) AddDomain(ctx context.Context, by people.Actor, text string, o Owner) (string, error) {
 	name, ok := parseDomain(strings.TrimSuffix(text, "."))
 	if !ok || len(name) > domainBytesMax {
-		return "", refuse(people.MailDomainInvalid, "%q is no domain: write it as example.org", text)
+		return "", people.MailDomainInvalid.Errorf("%q is no domain: write it as example.org", text)
 	}
 	v, err := m.o.Catalog.Read(ctx)
 	if err != nil {
@@ -204,7 +204,7 @@ func (m *MTA) AddDomain(ctx context.Context, by people.Actor, text string, o Own
 			return err
 		}
 		if there, err := loadDomain(e.View, name); there != nil || err != nil {
-			return cmp.Or(err, refuse(people.MailDomainTaken, "the domain %s is there already", name))
+			return cmp.Or(err, people.MailDomainTaken.Errorf("the domain %s is there already", name))
 		}
 		s, err := loadSecret(e.View)
 		if s == nil {
@@ -225,11 +225,11 @@ func (m *MTA) mayClaim(ctx context.Context, v catalog.View, by people.Actor, nam
 		return err
 	}
 	if len(slices.DeleteFunc(all, func(d *Domain) bool { return d.Owner != o })) >= domainsPerOwner {
-		return refuse(people.TooMany, "an administrator has to add more than %d domains", domainsPerOwner)
+		return people.TooMany.Errorf("an administrator has to add more than %d domains", domainsPerOwner)
 	}
 	proof := Proof(name, o)
 	if found, _ := m.o.Network.DNS.LookupTXT(ctx, proof.Name); !slices.Contains(found, proof.Value) {
-		return refuse(people.MailDomainUnproven, "DNS does not show this record yet: %s", proof)
+		return people.MailDomainUnproven.Errorf("DNS does not show this record yet: %s", proof)
 	}
 	return nil
 }
@@ -263,7 +263,7 @@ func (m *MTA) RemoveDomain(ctx context.Context, by people.Actor, name string) er
 	return m.editDomain(ctx, by, name, audit.MailDomainRemoved, "", func(v catalog.View, d *Domain) error {
 		all, err := addressesIn(v, d.Name)
 		if len(all) > 0 {
-			return refuse(people.MailDomainInUse, "%s has addresses, such as %s: remove them first", d.Name, all[0].Address)
+			return people.MailDomainInUse.Errorf("%s has addresses, such as %s: remove them first", d.Name, all[0].Address)
 		}
 		return err
 	})
@@ -308,7 +308,7 @@ func (m *MTA) isExit(domain string) bool {
 // SetSTS sets the mode of the MTA-STS policy that is served for a domain.
 func (m *MTA) SetSTS(ctx context.Context, by people.Actor, domain string, mode mtasts.Mode) error {
 	if !mode.Valid() {
-		return refuse(people.TextInvalid, "the mode of MTA-STS is enforce, testing or none")
+		return people.TextInvalid.Errorf("the mode of MTA-STS is enforce, testing or none")
 	}
 	return m.editDomain(ctx, by, domain, audit.MailDomainChanged, "MTA-STS", func(_ catalog.View, d *Domain) error {
 		d.STS = mode

@@ -162,7 +162,7 @@ func (m *MTA) ruleGrant(v catalog.View, o Owner, settings record.Partition, f fi
 	if o.Group != "" {
 		g.Adopt = func(ctx context.Context, by people.Actor) error {
 			if !ruleHolds(m.o.Catalog.View(), o, by.Person) {
-				return refuse(people.MailNotAllowed, "only a manager of the group can take over its mail rules")
+				return people.MailNotAllowed.Errorf("only a manager of the group can take over its mail rules")
 			}
 			if err := m.o.People.AuditLog().Record(ctx, by, o.entry(audit.MailAddressChanged, m.Called(o), f.To)); err != nil {
 				return err

@@ -98,7 +98,7 @@ func (m *MTA) ChangeLimits(ctx context.Context, by people.Actor, personID string
 		case !actsFor(e.View, by, Owner{}):
 			return errNotAllowed
 		case l.PerHour < 0 || l.PerDay < 0 || l.Stopped && personID == "":
-			return refuse(people.TextInvalid, "a limit is a positive number, and only a person can be stopped")
+			return people.TextInvalid.Errorf("a limit is a positive number, and only a person can be stopped")
 		case l.Stopped && !old.Stopped:
 			e.Note(o.entry(audit.SendingStopped, name, ""))
 		case old.Stopped && !l.Stopped:

@@ -59,11 +59,8 @@ const (
 )
 
 // ErrNotFound reports that there is no such domain, address or message, or that it is not the business of who asks.
-var ErrNotFound = errors.New("there is no such mail domain, address or message")
-
-func refuse(code people.Code, format string, args ...any) error {
-	return &people.RefusedError{Code: code, Message: fmt.Sprintf(format, args...)}
-}
+var ErrNotFound = phrase.NewError(phrase.NotFound, "mail.no-such-address",
+	"there is no such mail domain, address or message")
 
 // Ports are those at which members' programs find this node; 0: it is off.
 type Ports struct{ IMAP, IMAPTLS, Submission, SubmissionTLS, HTTPS uint16 }

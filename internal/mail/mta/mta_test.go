@@ -1,7 +1,6 @@
 package mta_test
 
 import (
-	"errors"
 	"net/netip"
 	"strings"
 	"testing"
@@ -99,7 +98,7 @@ func (w *world) refused(err error, reply string) {
 
 func (w *world) denied(err error, code people.Code) {
 	w.t.Helper()
-	if !errors.Is(err, &people.RefusedError{Code: code}) {
+	if !code.Matches(err) {
 		w.t.Fatalf("got %v, want %s", err, code)
 	}
 }

@@ -274,4 +274,4 @@ func (d *deploy) checkIndex(ctx context.Context, p *Plan) error {
 	return err
 }
 
-var errFileLocked = &RefusedError{Message: "somebody has a file of the site open and locked: the console tells who"}
+var errFileLocked = refuse("somebody has a file of the site open and locked: the console tells who")

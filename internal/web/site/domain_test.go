@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 
+	"grange/internal/lib/phrase"
 	"grange/internal/mail/mta"
 	"grange/internal/mail/mta/mtatest"
 	"grange/internal/web/hostname"
@@ -40,7 +41,7 @@ func TestAMembersSiteGetsNoNameOfTheMailServer(t *testing.T) {
 		"new.example": site.DomainUnproven, "mx.example.net..": site.DomainInvalid,
 	} {
 		_, err := sites.AddDomain(t.Context(), site.Requester{}, "mail", domain)
-		if refused, ok := errors.AsType[*site.RefusedError](err); !ok || refused.Code != want {
+		if !phrase.HasKey(err, "site.refused."+string(want)) {
 			t.Errorf("bob at %s: %v, want %s", domain, err, want)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/id"
+	"grange/internal/lib/phrase"
 )
 
 const (
@@ -108,7 +109,7 @@ func (s *Sites) find(v catalog.View, host string) (p Place, err error) {
 	}
 	if host == s.Host(p.Site) { // any bucket becomes a site by S3, which asks nobody for the name
 		err := s.checkDefaultHost(v, p.Site, b.Account)
-		if _, taken := errors.AsType[*RefusedError](err); taken {
+		if _, taken := phrase.AsRefusal(err); taken {
 			err = ErrNoSite
 		}
 		if err != nil {

@@ -25,6 +25,7 @@ import (
 	"grange/internal/identity/people"
 	"grange/internal/lib/id"
 	"grange/internal/lib/lru"
+	"grange/internal/lib/phrase"
 	"grange/internal/store"
 	"grange/internal/store/access"
 	"grange/internal/web/hostname"
@@ -32,15 +33,9 @@ import (
 )
 
 // ErrNoSite reports a name that no site has.
-var ErrNoSite = errors.New("there is no such site")
+var ErrNoSite = phrase.NewError(phrase.NotFound, "error.none", "there is no such site")
 
-// RefusedError says in a sentence why something cannot be done, and what to do instead.
-type RefusedError struct {
-	Message string
-	Code    Code // for those who say it in another language; "": the case is rare, or the sentence quotes a file
-}
-
-// Code is the kind of a RefusedError.
+// Code names the reason for a refusal. Its message is the phrase "site.refused." followed by the code.
 type Code string
 
 // The codes.
@@ -57,13 +52,14 @@ const (
 )
 
 func (c Code) refuse(format string, args ...any) error {
-	return &RefusedError{fmt.Sprintf(format, args...), c}
+	return phrase.NewError(phrase.Invalid, "site.refused."+string(c), fmt.Sprintf(format, args...))
 }
 
-// Error is the sentence.
-func (e *RefusedError) Error() string { return e.Message }
-
-func refuse(format string, args ...any) error { return Code("").refuse(format, args...) }
+// refuse is for reasons that are rare or quote a file, and stay in English.
+func refuse(format string, args ...any) error {
+	detail := fmt.Sprintf(format, args...)
+	return &phrase.Error{Phrase: phrase.New("site.refused", detail), Detail: detail}
+}
 
 const (
 	document        = "site"    // of the bucket: Settings
@@ -202,8 +198,8 @@ func (s *Sites) CreateWithDomains(
 	one, err := s.Create(ctx, name, account)
 	for i := 0; err == nil && i < len(domains); i++ {
 		one, err = s.AddDomain(ctx, by, name, domains[i])
-		if e, ok := errors.AsType[*RefusedError](err); ok {
-			return nil, refuse("the site %s is made, but without the domain %s: %s", name, domains[i], e.Message)
+		if e, ok := phrase.AsRefusal(err); ok {
+			return nil, refuse("the site %s is made, but without the domain %s: %s", name, domains[i], e)
 		}
 	}
 	return one, err

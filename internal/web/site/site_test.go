@@ -13,6 +13,7 @@ import (
 
 	"grange/internal/identity/password"
 	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
 	"grange/internal/store"
 	"grange/internal/store/storetest"
 	"grange/internal/web/site"
@@ -175,7 +176,7 @@ func TestRefusedDeploysChangeNothing(t *testing.T) {
 		`"../a" is no path`:                              {"index.html": "2", "../a": ""},
 	} {
 		_, err := w.deploy("blog", files)
-		if _, refused := errors.AsType[*site.RefusedError](err); !refused || !strings.HasPrefix(err.Error(), want) {
+		if _, refused := phrase.AsRefusal(err); !refused || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}
@@ -201,7 +202,7 @@ func TestDeploysAtOnceLeaveOneOfThem(t *testing.T) {
 			for n := range 5 {
 				text := fmt.Sprint(i, n)
 				if _, err := w.deploy("blog", map[string]string{"index.html": text, "a": text, "b": text}); err != nil {
-					if _, refused := errors.AsType[*site.RefusedError](err); !refused {
+					if _, refused := phrase.AsRefusal(err); !refused {
 						t.Error(err)
 					}
 				}

@@ -8,6 +8,7 @@ import (
 
 	"grange/internal/cluster/index/object"
 	"grange/internal/lib/admission"
+	"grange/internal/lib/phrase"
 	"grange/internal/netx/content"
 	"grange/internal/netx/exchange"
 	"grange/internal/netx/sigv4"
@@ -135,8 +136,8 @@ func (c *call) take(allowed may) error {
 			return c.tell(http.StatusOK, Deployed{made.Number, made.Files, made.Changed, made.Deleted})
 		}
 	}
-	if refused, ok := errors.AsType[*site.RefusedError](err); ok {
-		return c.tell(http.StatusConflict, problem{refused.Message})
+	if refused, ok := phrase.AsRefusal(err); ok {
+		return c.tell(http.StatusConflict, problem{refused.Error()})
 	}
 	if errors.Is(err, store.ErrQuota) {
 		return c.tell(http.StatusConflict, problem{"the site would pass its quota"})

@@ -12,6 +12,7 @@ import (
 	"github.com/migadu/go-sieve/interp"
 	"golang.org/x/sync/semaphore"
 
+	"grange/internal/lib/phrase"
 	"grange/internal/mail/mailbox"
 	"grange/internal/mail/message"
 )
@@ -38,6 +39,11 @@ type ScriptError struct{ Text string }
 
 // Error implements error.
 func (e *ScriptError) Error() string { return e.Text }
+
+// Unwrap returns the message for users.
+func (e *ScriptError) Unwrap() error {
+	return &phrase.Error{Phrase: phrase.New("mail.script.wrong", e.Text)}
+}
 
 // CheckScript is a *ScriptError for a script that cannot run.
 func CheckScript(text string) error {

@@ -11,15 +11,17 @@ import (
 	"strings"
 	"time"
 
+	"grange/internal/lib/phrase"
 	"grange/internal/mail/imapwire"
 	"grange/internal/mail/mailbox"
 )
 
 var (
 	// ErrUnreachable reports a provider that does not answer, has no valid certificate, or does not speak IMAP.
-	ErrUnreachable = errors.New("migrate: the other provider does not answer")
+	ErrUnreachable = phrase.NewError(phrase.Invalid, "mail.move.unreachable",
+		"migrate: the other provider does not answer")
 	// ErrRefused reports that the provider has said no, such as to a password.
-	ErrRefused = errors.New("migrate: the other provider refuses")
+	ErrRefused = phrase.NewError(phrase.Invalid, "mail.move.refused", "migrate: the other provider refuses")
 )
 
 const (

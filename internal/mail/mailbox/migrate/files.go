@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"grange/internal/lib/phrase"
 	"grange/internal/lib/spool"
 	"grange/internal/mail/mailbox"
 	"grange/internal/mail/message"
@@ -31,9 +32,9 @@ const (
 
 var (
 	// ErrZIPTooLarge reports a ZIP archive that has to be unpacked first.
-	ErrZIPTooLarge = errors.New("migrate: the ZIP archive is too large")
+	ErrZIPTooLarge = phrase.NewError(phrase.Invalid, "mail.move.unpack", "migrate: the ZIP archive is too large")
 	// ErrDamaged reports an archive that cannot be read to its end.
-	ErrDamaged = errors.New("migrate: the archive is damaged")
+	ErrDamaged = phrase.NewError(phrase.Invalid, "mail.move.damaged", "migrate: the archive is damaged")
 )
 
 // File is one that may hold mail.
