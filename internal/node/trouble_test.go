@@ -94,15 +94,14 @@ func TestACertificateThatEndsIsAProblem(t *testing.T) {
 	must(t, err)
 	for at, want := range map[time.Duration]string{-72 * time.Hour: "", 0: "expires at", 2 * time.Hour: "expired on"} {
 		got := ""
-		for _, f := range c.findings(time.Now().Add(at)) {
+		for _, f := range (&node{cert: c}).certificateFileFindings(time.Now().Add(at)) {
 			got += f.String()
 		}
 		if !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%s from now: got %q, want %q", at, got, want)
 		}
 	}
-	var none *certfile.Pair
-	if got := none.findings(time.Now()); len(got) > 0 {
+	if got := new(node).certificateFileFindings(time.Now()); len(got) > 0 {
 		t.Errorf("without a certificate: got %q", got)
 	}
 }
