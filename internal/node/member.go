@@ -53,8 +53,8 @@ func (n *node) joinCluster(ctx context.Context) error {
 			return nil // joined at an earlier start; the unit file may keep the token
 		}
 		return &datadir.Error{
-			n.dir.Path, "belongs to another cluster than the invitation",
-			"start without --join, or name an empty directory with --data-dir",
+			Path: n.dir.Path, Reason: "belongs to another cluster than the invitation",
+			Remedy: "start without --join, or name an empty directory with --data-dir",
 		}
 	}
 	n.log.LogAttrs(ctx, slog.LevelInfo, "joining a cluster", slog.Any("through", token.Addresses),

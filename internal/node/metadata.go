@@ -31,7 +31,10 @@ func (n *node) openMeta(ctx context.Context) error {
 	path := n.dir.File(datadir.MetaName)
 	touched := recovery.LastTouched(path)
 	if err := os.MkdirAll(path, 0o700); err != nil {
-		return &datadir.Error{path, "cannot be made (" + err.Error() + ")", "check the disk and the rights of its directory"}
+		return &datadir.Error{
+			Path: path, Reason: "cannot be made (" + err.Error() + ")",
+			Remedy: "check the disk and the rights of its directory",
+		}
 	}
 	memTable := n.budget.memTable
 	if u, err := vfs.Default.GetDiskUsage(path); err == nil {
@@ -50,8 +53,8 @@ func (n *node) openMeta(ctx context.Context) error {
 	})
 	if errors.Is(err, kv.ErrMissing) {
 		return &datadir.Error{
-			path, "is empty but held this node's metadata",
-			"mount the disk that holds it, or restore it from a backup",
+			Path: path, Reason: "is empty but held this node's metadata",
+			Remedy: "mount the disk that holds it, or restore it from a backup",
 		}
 	}
 	if err != nil {
@@ -170,8 +173,10 @@ func (n *node) checkMeta() error {
 	case err == nil && id.Node(owner) == n.dir.Node:
 		return nil
 	case err == nil:
-		return &datadir.Error{n.dir.Path, fmt.Sprintf("belongs to node %s, but its metadata to node %s", n.dir.Node,
-			id.Node(owner)), "mount the right disk"}
+		return &datadir.Error{
+			Path: n.dir.Path, Remedy: "mount the right disk",
+			Reason: fmt.Sprintf("belongs to node %s, but its metadata to node %s", n.dir.Node, id.Node(owner)),
+		}
 	case !errors.Is(err, kv.ErrNotFound):
 		return err
 	}
