@@ -133,7 +133,7 @@ const (
 	// lookupTimeout is how long name servers may take.
 	lookupTimeout = 5 * time.Second
 	releasesShown = 30
-	unprovenText  = "site.refused." + string(site.DomainUnproven)
+	unprovenText  = "phrase.site.refused." + string(site.DomainUnproven)
 )
 
 func showSite(c *call, one permitted) error {
