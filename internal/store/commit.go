@@ -29,12 +29,17 @@ type written struct {
 }
 
 // commit proposes a command that names blocks. Those that were condemned or moved meanwhile are stored again, and the
-// command is made anew. A refusal is an error, which comes with its result.
+// command is made anew. A refusal is an error, which comes with its result. Staged objects are committed first.
 func (s *Store) commit(
 	ctx context.Context, b *catalog.Bucket, key string, w written, command func(written) index.Command,
+	first ...*StagedObject,
 ) (index.Result, error) {
 	for range commitAttempts {
-		r, err := s.propose(ctx, b.Group(key), command(w))
+		c := command(w)
+		r, done, err := s.proposeAfter(ctx, b, key, first, c)
+		if err == nil && !done {
+			r, err = s.propose(ctx, b.Group(key), c)
+		}
 		if err != nil {
 			return index.Result{}, err
 		}

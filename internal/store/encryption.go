@@ -9,6 +9,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/object"
 	"grange/internal/cluster/replica"
+	"grange/internal/lib/barrier"
 	"grange/internal/lib/id"
 	"grange/internal/lib/seal"
 	"grange/internal/store/kms"
@@ -118,7 +119,7 @@ func (s *Store) stillUsable(ctx context.Context, envelope seal.Envelope, by id.A
 	if m, err := envelope.Mode(); err != nil || m != seal.ByName {
 		return err
 	}
-	if _, err := s.catalog.Read(ctx); err != nil {
+	if _, err := s.catalog.Read(barrier.Unshared(ctx)); err != nil {
 		return replica.Unavailable(ctx, err)
 	}
 	return s.CanUse(envelope.Name(), by)

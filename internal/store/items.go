@@ -45,6 +45,9 @@ type ItemChange struct {
 	Writes    []ItemWrite // at most item.WritesMax, each of at most item.ValueMax bytes
 	// Account is on whose behalf: it must be allowed to use the key by name that the bucket encrypts with, if it does.
 	Account id.Account
+	// Objects are committed before the writes, in the same proposal. They may be committed although the change fails;
+	// a retry with the same objects then leaves those out.
+	Objects []*StagedObject
 }
 
 // ConditionError is an ErrPrecondition that names the writes whose conditions did not hold, by their places.
@@ -191,9 +194,11 @@ func (s *Store) commitItems(ctx context.Context, b *catalog.Bucket, c *item.Chan
 	r, err := s.commit(ctx, b, c.Partition, written{k.blocks, k.epoch, k.placed}, func(w written) index.Command {
 		c.Epoch, c.Layout = w.epoch, w.placed.Epoch()
 		return index.ModelCommand{Model: item.Number, Bucket: b.ID, Body: c.Encode(), Needs: item.Needs}
-	})
+	}, k.change.Objects...)
 	answer, broken := item.DecodeResult(r.Body)
 	switch {
+	case errors.Is(err, ErrObjectRefused):
+		return 0, err
 	case broken != nil:
 		return 0, broken
 	case errors.Is(err, ErrPrecondition):

@@ -88,4 +88,6 @@ func (s *Store) InRequest() bool { return s.replicas.Begun() }
 
 // ExpectChange makes the request's next read of a key or partition cross a new barrier. Call it when something that the
 // request must see was written through another Store.
-func (s *Store) ExpectChange(b *catalog.Bucket, key string) { s.replicas.ExpectChange(b.Group(key)) }
+func (s *Store) ExpectChange(ctx context.Context, b *catalog.Bucket, key string) {
+	s.replicas.ExpectChange(ctx, b.Group(key))
+}

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"grange/internal/cluster/catalog/catalogpb"
+	"grange/internal/lib/barrier"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
 	"grange/internal/lib/kv"
@@ -48,13 +49,19 @@ func (c *Client) View() View {
 }
 
 // Read waits until the local replica has everything that was acknowledged before the call, and gives a View of it:
-// its reads are linearizable.
+// its reads are linearizable. Within barrier.Share, that is everything acknowledged before the request.
 func (c *Client) Read(ctx context.Context) (View, error) {
 	panics.Failpoint()
-	if err := c.proposer.Barrier(ctx, id.SystemGroup); err != nil {
+	cross := func(ctx context.Context) error { return c.proposer.Barrier(ctx, id.SystemGroup) }
+	if err := barrier.Cross(ctx, c.BarrierKey(id.SystemGroup), cross); err != nil {
 		return View{}, fmt.Errorf("read catalog: %w", err)
 	}
 	return c.view, nil
+}
+
+// BarrierKey names the barriers of a group of this client's cluster, on this node.
+func (c *Client) BarrierKey(g id.Group) barrier.Key {
+	return barrier.Key{Group: g, Replicas: c.view.keyCheck}
 }
 
 // propose carries out a command and gives its result.
@@ -109,6 +116,7 @@ func (c *Client) send(ctx context.Context, cmd *catalogpb.Command) (*catalogpb.R
 	}
 	answer, err := c.proposer.Propose(ctx, id.SystemGroup, raw)
 	if err != nil {
+		barrier.Forget(ctx, id.SystemGroup) // the replica here may not have the command yet
 		return nil, fmt.Errorf("change catalog: %w", err)
 	}
 	return decodeResult(answer)

@@ -12,7 +12,7 @@ import (
 )
 
 // Command is a change of a group's state, most of them of one bucket. Each is applied as a whole or not at all. The
-// commands are in package object and package engine, besides the two here.
+// commands are in package object and package engine, besides those here and Sequence.
 type Command interface {
 	// ToPB writes the command into the message that is sent.
 	ToPB(m *indexpb.Command)
@@ -94,6 +94,7 @@ var since = format.Table{
 	"unlock_files":     format.Four,
 	"set_properties":   format.Four,
 	"rewrap":           format.Five,
+	"sequence":         SequenceNeeds,
 }
 
 // Result is what a command returns. Its versions come without Bucket, Key, Lock and Meta: the caller has them, and

@@ -55,6 +55,8 @@ func dispatch(tx *engine.Tx, cmd *indexpb.Command) (*indexpb.Result, error) {
 		return engine.Apply(tx, cmd, object.Released)
 	case *indexpb.Command_SealBucket:
 		return sealBucket(tx, id.Bucket(k.SealBucket.GetBucket()))
+	case *indexpb.Command_Sequence:
+		return applySequence(tx, k.Sequence.GetSteps())
 	case *indexpb.Command_Model:
 		model, known := models[k.Model.GetModel()]
 		if !known {

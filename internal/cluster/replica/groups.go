@@ -12,6 +12,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index"
 	"grange/internal/cluster/index/engine"
+	"grange/internal/lib/barrier"
 	"grange/internal/lib/id"
 	"grange/internal/lib/kv"
 	"grange/internal/lib/quorum"
@@ -74,6 +75,10 @@ type Groups struct {
 	aheads    atomic.Int64 // questions that are answered ahead
 	// barrierTook is how long the last barrier of the catalog took, in nanoseconds.
 	barrierTook atomic.Int64
+	// anyBarrierTook is the same for the last barrier of any group.
+	anyBarrierTook atomic.Int64
+	// bypasses counts the questions that other nodes answered although there is a replica here.
+	bypasses atomic.Uint64
 }
 
 // New puts Groups together. It starts nothing: see Run.
@@ -154,6 +159,7 @@ func (r *Request) Propose(
 	}
 	if raw, err = r.o.Proposer.Propose(ctx, g, raw); err != nil {
 		r.done(basis)
+		barrier.Forget(ctx, g) // the replica here may not have the command yet
 		return index.Result{}, Unavailable(ctx, err)
 	}
 	if result, err = index.DecodeResult(raw); err != nil {

@@ -220,6 +220,9 @@ func (gs *Groups) inquire(ctx context.Context, method string, q index.Question) 
 	defer i.wait.Wait()
 	defer cancel()
 	a, n, err := i.run(ctx)
+	if err == nil && gs.o.Holds(q.Group) {
+		gs.bypasses.Add(1)
+	}
 	if err == nil && errors.Is(a.Err, index.ErrOldBasis) {
 		err = ErrOldCatalog
 	}

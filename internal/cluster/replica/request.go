@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"reflect"
-	"slices"
 	"sync"
 	"time"
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index"
+	"grange/internal/lib/barrier"
 	"grange/internal/lib/id"
 )
 
@@ -44,7 +44,7 @@ type Request struct {
 	claim    claim              // of a request that reads, from its first read on
 	ended    bool
 	guessed  bool
-	barriers []*barrier // few: one of each group, or more where generations of reads end
+	barriers barrier.Set
 	early    *earlyAnswer
 	trusting bool   // what this node remembers of the catalog decides, until a command was carried out
 	basis    uint64 // the revision of the catalog at the first look there; 0: there was none
@@ -71,21 +71,15 @@ func (r *Request) End() {
 	r.claim.leave()
 }
 
-// barrier is one that was begun; err and the end of it are known when done is closed.
-type barrier struct {
-	group      id.Group
-	generation uint64 // of the reads, when it began
-	catalog    uint64 // the revision of the catalog here, when it began
-	done       chan struct{}
-	err        error
-}
-
-// earlyAnswer is the answer to a question that was asked on a guess.
+// earlyAnswer is the answer to a question that was asked on a guess. It is known when done is closed.
 type earlyAnswer struct {
-	barrier
-	query  index.Query
-	answer index.Answer
-	node   id.Node
+	generation uint64 // of the reads, when it was asked
+	catalog    uint64 // the revision of the catalog here, when it was asked
+	query      index.Query
+	done       chan struct{}
+	answer     index.Answer
+	node       id.Node
+	err        error
 }
 
 // enter begins a read of blocks. One in a request that reads belongs to the generation in which the request first asked
@@ -129,54 +123,14 @@ func (r *Request) awaitCatalog(ctx context.Context) error {
 // await returns when the local replica has everything that was acknowledged before the request began. The generation is
 // that of the read.
 func (r *Request) await(ctx context.Context, g id.Group, generation uint64) error {
-	if !r.begun {
-		return r.o.Proposer.Barrier(ctx, g)
-	}
-	revision, err := r.o.Catalog.View().Revision()
+	key, err := r.barrierKey(g, generation)
 	if err != nil {
 		return err
 	}
-	b, first := r.barrier(g, generation, revision)
-	if first {
-		r.cross(ctx, b)
-		return b.err
+	if !r.begun {
+		return barrier.Cross(ctx, key, r.crossing(g))
 	}
-	select {
-	case <-b.done:
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	if b.err != nil { // its asker may have had less time
-		return r.o.Proposer.Barrier(ctx, g)
-	}
-	return nil
-}
-
-// cross runs a barrier.
-func (gs *Groups) cross(ctx context.Context, b *barrier) {
-	began := time.Now()
-	b.err = gs.o.Proposer.Barrier(ctx, b.group)
-	if b.group == id.SystemGroup {
-		gs.barrierTook.Store(int64(time.Since(began)))
-	}
-	close(b.done)
-}
-
-// barrier is the request's barrier of a group; first tells that the caller has to run it. One that began in an earlier
-// generation than the read does not count: the state behind it may name blocks that are not kept for this read. Nor
-// does one that began before the catalog was what it is now: who replaces an object and then lets others read it must
-// not have them see the old one.
-func (r *Request) barrier(g id.Group, generation, catalog uint64) (b *barrier, first bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, b := range r.barriers {
-		if b.group == g && (b.generation == generation && b.catalog == catalog || g == id.SystemGroup) {
-			return b, false
-		}
-	}
-	b = &barrier{group: g, generation: generation, catalog: catalog, done: make(chan struct{})}
-	r.barriers = append(r.barriers, b)
-	return b, true
+	return r.barriers.Cross(ctx, key, r.sharedCrossing(key))
 }
 
 // changed forgets the request's barriers of a group, to which it sent a command: what it reads next is to include that.
@@ -186,7 +140,7 @@ func (r *Request) changed(g id.Group) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.barriers = slices.DeleteFunc(r.barriers, func(b *barrier) bool { return b.group == g })
+	r.barriers.Forget(g)
 	r.early = nil
 }
 
@@ -211,13 +165,15 @@ func (r *Request) guess(generation uint64) {
 	switch {
 	case err != nil:
 	case r.o.Holds(g):
-		if b, first := r.barrier(g, generation, revision); first {
-			r.ahead(func(ctx context.Context) { r.cross(ctx, b) })
+		key, err := r.barrierKey(g, generation)
+		if err != nil {
+			return
+		}
+		if run := r.barriers.Reserve(key, r.sharedCrossing(key)); run != nil {
+			r.ahead(run)
 		}
 	case q != nil && r.others(g):
-		e := &earlyAnswer{
-			barrier: barrier{group: g, generation: generation, catalog: revision, done: make(chan struct{})}, query: q,
-		}
+		e := &earlyAnswer{generation: generation, catalog: revision, query: q, done: make(chan struct{})}
 		r.mu.Lock()
 		r.early = e
 		r.mu.Unlock()
@@ -246,7 +202,7 @@ func (r *Request) ahead(work func(context.Context)) {
 }
 
 // takeEarly is the answer to a question that was asked on a guess, if it was this one, for a read of the generation,
-// and the catalog is what it was then; see barrier. It is given once.
+// and the catalog is what it was then; see barrierKey. It is given once.
 func (r *Request) takeEarly(ctx context.Context, q index.Query, generation uint64) *earlyAnswer {
 	if !r.begun {
 		return nil
@@ -277,4 +233,7 @@ func (r *Request) takeEarly(ctx context.Context, q index.Query, generation uint6
 func (r *Request) Begun() bool { return r.begun }
 
 // ExpectChange makes the next read of a group cross a new barrier.
-func (r *Request) ExpectChange(g id.Group) { r.changed(g) }
+func (r *Request) ExpectChange(ctx context.Context, g id.Group) {
+	r.changed(g)
+	barrier.Forget(ctx, g)
+}

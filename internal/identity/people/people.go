@@ -191,6 +191,19 @@ func (s *People) Person(ctx context.Context, personID string) (*Person, error) {
 	return loadPerson(v, personID)
 }
 
+// RememberedAccount is the account of a group, or without one of a person, as this node remembers it; zero if it does
+// not. It crosses no barrier, so nothing may be decided on it.
+func (s *People) RememberedAccount(personID, groupID string) id.Account {
+	if groupID != "" {
+		if g, err := loadGroup(s.o.Catalog.View(), groupID); err == nil {
+			return g.Account
+		}
+	} else if p, err := loadPerson(s.o.Catalog.View(), personID); err == nil {
+		return p.Account
+	}
+	return id.Account{}
+}
+
 // PersonByName looks a person up by a name of hers, which may be an earlier one.
 func (s *People) PersonByName(ctx context.Context, name string) (*Person, error) {
 	v, err := s.o.Catalog.Read(ctx)

@@ -51,6 +51,12 @@ func WithAccess(ctx context.Context, a Access) context.Context {
 	return context.WithValue(ctx, scopeKey{}, requestScope{s.requestState, a})
 }
 
+// MayWrite tells whether the request of ctx was begun as one that writes.
+func MayWrite(ctx context.Context) bool {
+	s, _ := scopeOf(ctx)
+	return s.access == Write
+}
+
 // Outage is the number of the outage in which a request has read stale state; 0: it has not. Numbers count within one
 // process.
 func Outage(ctx context.Context) uint64 {

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	shared "grange/internal/lib/barrier"
 	"grange/internal/lib/id"
 	"grange/internal/lib/kv"
 	"grange/internal/raft/raftgroup/core"
@@ -272,6 +273,7 @@ func (h *Host) Propose(ctx context.Context, g id.Group, command []byte) (_ []byt
 	}
 	if h.elsewhere(err) {
 		d.Result, err = h.remotes.propose(ctx, g, command, d.Name)
+		shared.Forget(ctx, g) // no replica here has applied it
 	}
 	if err != nil {
 		return nil, fmt.Errorf("propose in group %s: %w", g, err)

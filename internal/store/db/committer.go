@@ -3,7 +3,6 @@ package db
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -12,7 +11,6 @@ import (
 	"grange/internal/lib/id"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/quorum"
-	"grange/internal/store"
 )
 
 // Committer runs serializable transactions on partitions of one kind. Every commit rewrites the partition's root item
@@ -29,6 +27,9 @@ type Committer struct {
 	// LeaseKey. Only fairness depends on the lease.
 	LeaseKey   string
 	LeaseValue []byte
+	// Committed, if set, gets the last Txn.Carry of each commit with the commit's revision, before the next commit on the
+	// partition begins.
+	Committed func(carry any, revision uint64)
 
 	mu     sync.Mutex
 	queues map[partitionID][]*pendingTxn // the first of each queue leads the current commit
@@ -73,11 +74,10 @@ func (c *Committer) Run(ctx context.Context, p Partition, f func(*Txn) error) er
 			return ctx.Err()
 		}
 	}
-	if !t.done {
+	if t.done {
+		p.Store.ExpectChange(ctx, p.Bucket, p.Key) // the leader may have bypassed the replica here
+	} else {
 		c.lead(queue)
-	}
-	if t.revision != 0 || errors.Is(t.err, store.ErrUnavailable) {
-		p.Store.ExpectChange(p.Bucket, p.Key)
 	}
 	if t.err == nil {
 		t.tx.committed(t.revision)

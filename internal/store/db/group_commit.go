@@ -65,12 +65,7 @@ func (g *groupCommit) context() (context.Context, func()) {
 }
 
 func (g *groupCommit) attempt(ctx context.Context) (again bool, err error) {
-	// The leader's barrier may have begun before the other members did, so it is good only for the leader.
-	begin := g.members[0].partition.inRequest
-	if len(g.members) > 1 {
-		begin = g.members[0].partition.inNewRequest
-	}
-	p, end := begin(ctx)
+	p, end := g.members[0].partition.inRequest(ctx)
 	defer end()
 	root, lease, err := g.awaitLease(ctx, p)
 	if err != nil {
@@ -93,13 +88,17 @@ func (g *groupCommit) attempt(ctx context.Context) (again bool, err error) {
 	if !b.checkQuota {
 		p = p.WithoutQuota()
 	}
-	change := store.ItemChange{Partition: p.Key, Writes: itemWrites(b.writes, map[string]uint64{c.RootKey: root})}
+	writes := itemWrites(b.writes, map[string]uint64{c.RootKey: root})
+	change := store.ItemChange{Partition: p.Key, Writes: writes, Objects: b.objects}
 	g.revision, err = p.Store.ChangeItems(ctx, p.Bucket, change)
 	switch {
+	case err == nil && c.Committed != nil:
+		c.Committed(b.carry, g.revision)
+		return false, nil
 	case errors.Is(err, store.ErrPrecondition):
 		g.noteLoss(ctx, p, lease)
 		return true, err
-	case len(g.members) > 1 && (errors.Is(err, store.ErrQuota) || errors.Is(err, store.ErrTooLarge)):
+	case len(g.members) > 1 && isRefusal(err):
 		g.members = g.members[:1] // the refusal may be one member's alone
 		return true, err
 	default:
@@ -107,11 +106,19 @@ func (g *groupCommit) attempt(ctx context.Context) (again bool, err error) {
 	}
 }
 
+func isRefusal(err error) bool {
+	return errors.Is(err, store.ErrQuota) || errors.Is(err, store.ErrTooLarge) || errors.Is(err, store.ErrObjectRefused)
+}
+
 // confirmReads ends an attempt that wrote nothing. No condition vouches for its reads, so the root is read again.
 func (g *groupCommit) confirmReads(
 	ctx context.Context, p Partition, b *writeBatch, root, lease uint64,
 ) (again bool, err error) {
-	if b.hasRead {
+	shared := len(g.members) > 1
+	if shared { // the leader's barrier may have begun before the other members' requests did
+		p.Store.ExpectChange(ctx, p.Bucket, p.Key)
+	}
+	if shared || b.hasRead {
 		after, err := g.committer.RootRevision(ctx, p)
 		if err != nil || after != root {
 			return err == nil, err
@@ -133,7 +140,7 @@ func (g *groupCommit) awaitLease(ctx context.Context, p Partition) (root, lease 
 		if err := sleep(ctx, leaseTimeout/100); err != nil {
 			return 0, 0, err
 		}
-		p.Store.ExpectChange(p.Bucket, p.Key)
+		p.Store.ExpectChange(ctx, p.Bucket, p.Key)
 	}
 }
 
@@ -152,6 +159,8 @@ func (g *groupCommit) noteLoss(ctx context.Context, p Partition, lease uint64) {
 // writeBatch is what the successful members of one attempt wrote.
 type writeBatch struct {
 	writes     map[string][]byte
+	objects    []*store.StagedObject
+	carry      any
 	size       int
 	checkQuota bool
 	hasRead    bool
@@ -160,12 +169,11 @@ type writeBatch struct {
 // runMembers runs the transactions in order, each on top of those before it. One that fails leaves nothing behind.
 func (g *groupCommit) runMembers(p Partition, root uint64) *writeBatch {
 	b := &writeBatch{writes: map[string][]byte{}}
-	var carry any
 	for i, t := range g.members {
 		tx := newTxn(p)
 		tx.rootRevision = root
 		tx.earlier = b.writes
-		tx.Carry = carry
+		tx.Carry = b.carry
 		t.tx = tx
 		t.err = t.runOnce(tx)
 		b.hasRead = b.hasRead || tx.hasRead
@@ -179,14 +187,16 @@ func (g *groupCommit) runMembers(p Partition, root uint64) *writeBatch {
 		if t.err != nil {
 			continue
 		}
-		if len(b.writes) > 0 && (len(b.writes)+rows > MaxWrites || b.size+tx.size > maxGroupBytes) {
+		full := len(b.writes)+len(b.objects)+rows+len(tx.objects) > MaxWrites || b.size+tx.size > maxGroupBytes
+		if full && len(b.writes) > 0 {
 			g.members = slices.Clip(g.members[:i])
 			break
 		}
 		maps.Copy(b.writes, tx.writes)
 		b.size += tx.size
 		b.checkQuota = b.checkQuota || len(tx.writes) > 0 && !tx.skipQuota
-		carry = tx.Carry
+		b.carry = tx.Carry
+		b.objects = append(b.objects, tx.objects...)
 	}
 	return b
 }

@@ -146,10 +146,6 @@ func (p Partition) inRequest(ctx context.Context) (_ Partition, end func()) {
 	if p.Store.InRequest() {
 		return p, func() {}
 	}
-	return p.inNewRequest(ctx)
-}
-
-func (p Partition) inNewRequest(ctx context.Context) (_ Partition, end func()) {
 	p.Store = p.Store.Begin(ctx, store.RequestOptions{})
 	return p, p.Store.End
 }

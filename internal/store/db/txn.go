@@ -27,6 +27,7 @@ type Txn struct {
 	revisions    map[string]uint64 // of the rows read; nil if the commit does not check them
 	hasRead      bool
 	size         int // of the values in writes
+	objects      []*store.StagedObject
 	skipQuota    bool
 	afterCommit  []func(revision uint64)
 }
@@ -48,6 +49,26 @@ func (tx *Txn) RootRevision() uint64 { return tx.rootRevision }
 func (tx *Txn) Put(key string, data []byte) {
 	tx.size += len(data) - len(tx.writes[key])
 	tx.writes[key] = data
+}
+
+// Discard takes back the transaction's write of a full key.
+func (tx *Txn) Discard(key string) {
+	tx.size -= len(tx.writes[key])
+	delete(tx.writes, key)
+}
+
+// DiscardAll takes back all that the transaction has written so far.
+func (tx *Txn) DiscardAll() {
+	clear(tx.writes)
+	tx.objects = nil
+	tx.size = 0
+}
+
+// PutObject commits a staged object in the same proposal as the transaction's writes, of which there must be at least
+// one. The object is never committed later than the writes, but may be committed without them.
+func (tx *Txn) PutObject(o *store.StagedObject) {
+	tx.objects = append(tx.objects, o)
+	tx.size += o.InlineSize()
 }
 
 // Size returns how many rows and bytes the transaction has written.
@@ -160,7 +181,7 @@ func Transact(ctx context.Context, p Partition, f func(*Txn) error) error {
 		if tx.skipQuota {
 			p = p.WithoutQuota()
 		}
-		change := store.ItemChange{Partition: p.Key, Writes: itemWrites(tx.writes, tx.revisions)}
+		change := store.ItemChange{Partition: p.Key, Writes: itemWrites(tx.writes, tx.revisions), Objects: tx.objects}
 		revision, err = p.Store.ChangeItems(ctx, p.Bucket, change)
 		return errors.Is(err, store.ErrPrecondition), err
 	})

@@ -205,6 +205,7 @@ type Member struct {
 	back     chan struct{}       // closed while the node is not cut off
 	failure  error               // of every barrier of an index group
 	told     func(id.Group, uint64)
+	delay    func(g id.Group, isProposal bool)
 }
 
 func (m *Member) add(g id.Group, machine raftgroup.StateMachine) { m.machines[g] = machine }
@@ -249,6 +250,9 @@ func (m *Member) Before(f func(id.Group, []byte) error) {
 	m.log.before = f
 }
 
+// Delay has f called at the start of each barrier and proposal of this node. Call it before the node is used.
+func (m *Member) Delay(f func(g id.Group, isProposal bool)) { m.delay = f }
+
 // connected waits while the node is cut off.
 func (m *Member) connected(ctx context.Context) error {
 	m.log.mu.Lock()
@@ -264,6 +268,9 @@ func (m *Member) connected(ctx context.Context) error {
 
 // Propose implements raftgroup.Proposer. Commands of any node get into the log.
 func (m *Member) Propose(ctx context.Context, g id.Group, command []byte) ([]byte, error) {
+	if m.delay != nil {
+		m.delay(g, true)
+	}
 	if err := m.connected(ctx); err != nil {
 		return nil, err
 	}
@@ -288,6 +295,9 @@ func (m *Member) Propose(ctx context.Context, g id.Group, command []byte) ([]byt
 
 // Barrier implements raftgroup.Proposer.
 func (m *Member) Barrier(ctx context.Context, g id.Group) error {
+	if m.delay != nil {
+		m.delay(g, false)
+	}
 	m.log.mu.Lock()
 	m.barriers[g]++
 	failure := m.failure

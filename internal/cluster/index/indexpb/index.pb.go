@@ -4375,6 +4375,7 @@ type Command struct {
 	//	*Command_Fence
 	//	*Command_RequireLayout
 	//	*Command_Model
+	//	*Command_Sequence
 	Kind isCommand_Kind `protobuf_oneof:"kind"`
 	// The revision of the catalog by which the proposer decided that this may be done; 0: it asked the catalog's group.
 	Basis         uint64 `protobuf:"varint,100,opt,name=basis,proto3" json:"basis,omitempty"`
@@ -4696,6 +4697,15 @@ func (x *Command) GetModel() *ModelCommand {
 	return nil
 }
 
+func (x *Command) GetSequence() *Sequence {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_Sequence); ok {
+			return x.Sequence
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetBasis() uint64 {
 	if x != nil {
 		return x.Basis
@@ -4827,6 +4837,10 @@ type Command_Model struct {
 	Model *ModelCommand `protobuf:"bytes,40,opt,name=model,proto3,oneof"`
 }
 
+type Command_Sequence struct {
+	Sequence *Sequence `protobuf:"bytes,41,opt,name=sequence,proto3,oneof"`
+}
+
 func (*Command_Put) isCommand_Kind() {}
 
 func (*Command_Delete) isCommand_Kind() {}
@@ -4886,6 +4900,8 @@ func (*Command_Fence) isCommand_Kind() {}
 func (*Command_RequireLayout) isCommand_Kind() {}
 
 func (*Command_Model) isCommand_Kind() {}
+
+func (*Command_Sequence) isCommand_Kind() {}
 
 // ModelCommand is a command of another data model than the objects.
 type ModelCommand struct {
@@ -5156,6 +5172,51 @@ func (x *Result) GetVersioned() bool {
 func (x *Result) GetBody() []byte {
 	if x != nil {
 		return x.Body
+	}
+	return nil
+}
+
+// Puts and commands of data models, applied in order up to the first refusal.
+type Sequence struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Steps         []*Command             `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"` // without origin and basis
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Sequence) Reset() {
+	*x = Sequence{}
+	mi := &file_index_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Sequence) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Sequence) ProtoMessage() {}
+
+func (x *Sequence) ProtoReflect() protoreflect.Message {
+	mi := &file_index_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Sequence.ProtoReflect.Descriptor instead.
+func (*Sequence) Descriptor() ([]byte, []int) {
+	return file_index_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *Sequence) GetSteps() []*Command {
+	if x != nil {
+		return x.Steps
 	}
 	return nil
 }
@@ -5536,7 +5597,7 @@ const file_index_proto_rawDesc = "" +
 	"version_id\x18\x02 \x01(\fR\tversionId\x12\x16\n" +
 	"\x06upload\x18\x03 \x01(\fR\x06upload\x12\x10\n" +
 	"\x03old\x18\x04 \x01(\fR\x03old\x12\x10\n" +
-	"\x03new\x18\x05 \x01(\fR\x03new\"\x9c\x0e\n" +
+	"\x03new\x18\x05 \x01(\fR\x03new\"\xd2\x0e\n" +
 	"\aCommand\x12,\n" +
 	"\x06origin\x182 \x01(\v2\x14.grange.index.OriginR\x06origin\x12%\n" +
 	"\x03put\x18\x01 \x01(\v2\x11.grange.index.PutH\x00R\x03put\x12.\n" +
@@ -5572,7 +5633,8 @@ const file_index_proto_rawDesc = "" +
 	"\x06rewrap\x18\x1b \x01(\v2\x14.grange.index.RewrapH\x00R\x06rewrap\x12+\n" +
 	"\x05fence\x18\x1e \x01(\v2\x13.grange.index.FenceH\x00R\x05fence\x12D\n" +
 	"\x0erequire_layout\x18\x1f \x01(\v2\x1b.grange.index.RequireLayoutH\x00R\rrequireLayout\x122\n" +
-	"\x05model\x18( \x01(\v2\x1a.grange.index.ModelCommandH\x00R\x05model\x12\x14\n" +
+	"\x05model\x18( \x01(\v2\x1a.grange.index.ModelCommandH\x00R\x05model\x124\n" +
+	"\bsequence\x18) \x01(\v2\x16.grange.index.SequenceH\x00R\bsequence\x12\x14\n" +
 	"\x05basis\x18d \x01(\x04R\x05basisB\x06\n" +
 	"\x04kind\"P\n" +
 	"\fModelCommand\x12\x14\n" +
@@ -5596,7 +5658,9 @@ const file_index_proto_rawDesc = "" +
 	"\x06latest\x18\t \x01(\bR\x06latest\x12\x1c\n" +
 	"\tversioned\x18\n" +
 	" \x01(\bR\tversioned\x12\x12\n" +
-	"\x04body\x18\v \x01(\fR\x04bodyB'Z%grange/internal/cluster/index/indexpbb\x06proto3"
+	"\x04body\x18\v \x01(\fR\x04body\"7\n" +
+	"\bSequence\x12+\n" +
+	"\x05steps\x18\x01 \x03(\v2\x15.grange.index.CommandR\x05stepsB'Z%grange/internal/cluster/index/indexpbb\x06proto3"
 
 var (
 	file_index_proto_rawDescOnce sync.Once
@@ -5611,7 +5675,7 @@ func file_index_proto_rawDescGZIP() []byte {
 }
 
 var file_index_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_index_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
+var file_index_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_index_proto_goTypes = []any{
 	(Release_Kind)(0),        // 0: grange.index.Release.Kind
 	(*Machine)(nil),          // 1: grange.index.Machine
@@ -5675,6 +5739,7 @@ var file_index_proto_goTypes = []any{
 	(*Fence)(nil),            // 59: grange.index.Fence
 	(*RequireLayout)(nil),    // 60: grange.index.RequireLayout
 	(*Result)(nil),           // 61: grange.index.Result
+	(*Sequence)(nil),         // 62: grange.index.Sequence
 }
 var file_index_proto_depIdxs = []int32{
 	8,  // 0: grange.index.Bucket.lock:type_name -> grange.index.LockRule
@@ -5758,15 +5823,17 @@ var file_index_proto_depIdxs = []int32{
 	59, // 78: grange.index.Command.fence:type_name -> grange.index.Fence
 	60, // 79: grange.index.Command.require_layout:type_name -> grange.index.RequireLayout
 	58, // 80: grange.index.Command.model:type_name -> grange.index.ModelCommand
-	11, // 81: grange.index.Result.version:type_name -> grange.index.Record
-	19, // 82: grange.index.Result.part:type_name -> grange.index.Part
-	61, // 83: grange.index.Result.results:type_name -> grange.index.Result
-	35, // 84: grange.index.Result.condemned:type_name -> grange.index.Address
-	85, // [85:85] is the sub-list for method output_type
-	85, // [85:85] is the sub-list for method input_type
-	85, // [85:85] is the sub-list for extension type_name
-	85, // [85:85] is the sub-list for extension extendee
-	0,  // [0:85] is the sub-list for field type_name
+	62, // 81: grange.index.Command.sequence:type_name -> grange.index.Sequence
+	11, // 82: grange.index.Result.version:type_name -> grange.index.Record
+	19, // 83: grange.index.Result.part:type_name -> grange.index.Part
+	61, // 84: grange.index.Result.results:type_name -> grange.index.Result
+	35, // 85: grange.index.Result.condemned:type_name -> grange.index.Address
+	57, // 86: grange.index.Sequence.steps:type_name -> grange.index.Command
+	87, // [87:87] is the sub-list for method output_type
+	87, // [87:87] is the sub-list for method input_type
+	87, // [87:87] is the sub-list for extension type_name
+	87, // [87:87] is the sub-list for extension extendee
+	0,  // [0:87] is the sub-list for field type_name
 }
 
 func init() { file_index_proto_init() }
@@ -5805,6 +5872,7 @@ func file_index_proto_init() {
 		(*Command_Fence)(nil),
 		(*Command_RequireLayout)(nil),
 		(*Command_Model)(nil),
+		(*Command_Sequence)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -5812,7 +5880,7 @@ func file_index_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_index_proto_rawDesc), len(file_index_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   61,
+			NumMessages:   62,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
