@@ -1,125 +1,99 @@
 package calendar
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"maps"
+	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/item"
 	"grange/internal/identity/people"
 	"grange/internal/lib/id"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // account is the partition of an owner, as one request reads it or one step changes it.
 type account struct {
 	s      *Service
 	owner  Owner
-	items  record.Partition
-	keys   [][]byte // the private ones of who asks
+	items  db.Partition
+	rows   db.Source // items, or the transaction of a step
+	keys   [][]byte  // the private ones of who asks
 	memory *parseShare
 
 	root
-	revision uint64  // of the root; 0: nothing was ever written
-	heads    []*head // the oldest first
-	sealers  map[string]*sealer
-	written  map[string][]byte // by the step, and not yet stored; nil deletes
+	heads   []*head // the oldest first
+	sealers map[string]*sealer
 }
 
-// load reads the root and the collections. It makes the bucket if there is none.
+// partitionOf makes the owner's bucket if there is none.
+func (s *Service) partitionOf(ctx context.Context, from *store.Store, o Owner) (db.Partition, error) {
+	if o.account == (id.Account{}) {
+		return db.Partition{}, ErrNotFound
+	}
+	b, err := s.o.Store.ServiceBucket(ctx, bucketName(o.account), o.account)
+	return db.Partition{Store: from, Bucket: b, Key: partition}, err
+}
+
+// load opens an account for reading.
 func (s *Service) load(
 	ctx context.Context, from *store.Store, o Owner, keys [][]byte, memory *parseShare,
 ) (*account, error) {
-	if o.account == (id.Account{}) {
-		return nil, ErrNotFound
-	}
-	b, err := s.o.Store.ServiceBucket(ctx, bucketName(o.account), o.account)
+	items, err := s.partitionOf(ctx, from, o)
 	if err != nil {
 		return nil, err
 	}
-	a := &account{
-		s: s, owner: o, keys: keys, items: record.Partition{Store: from, Bucket: b, Key: partition},
-		root: root{Owner: o.ID, Counts: map[string]counts{}}, sealers: map[string]*sealer{}, memory: memory,
+	a := &account{s: s, owner: o, keys: keys, items: items, rows: items, memory: memory}
+	if err := a.readRoot(ctx); err != nil {
+		return nil, err
 	}
-	err = a.scan(ctx, item.Range{Span: item.WithPrefix(rootKey)}, func(i *store.Item) error {
-		if i.Key != rootKey {
-			h, _, err := unframe[head](i.Values[0].Data)
+	return a, nil
+}
+
+// readRoot reads the root and the collections.
+func (a *account) readRoot(ctx context.Context) error {
+	a.root = root{Owner: a.owner.ID, Counts: map[string]counts{}}
+	a.sealers = map[string]*sealer{}
+	err := rawRows.Scan(ctx, a.rows, rootKey, func(key string, value *[]byte) error {
+		if key != rootKey {
+			h, _, err := unframe[head](*value)
 			a.heads = append(a.heads, h)
 			return err
 		}
-		r, _, err := unframe[root](i.Values[0].Data)
+		r, _, err := unframe[root](*value)
 		if err == nil {
-			a.root, a.revision = *r, i.Revision
+			a.root = *r
 		}
 		return err
 	})
 	if err != nil {
-		return nil, err
+		return fmt.Errorf("read the collections: %w", err)
 	}
 	slices.SortStableFunc(a.heads, func(x, y *head) int { return x.Created.Compare(y.Created) })
-	return a, nil
+	return nil
 }
 
-// errEnough ends a scan without an error.
-var errEnough = errors.New("calendar: enough")
-
-// scan visits what is stored; it does not see what the step has written.
-func (a *account) scan(ctx context.Context, q item.Range, visit func(*store.Item) error) error {
-	q.Partition, q.Limit = partition, cmp.Or(q.Limit, 500)
-	for {
-		page, err := a.items.Store.Items(ctx, a.items.Bucket, q, store.ItemReader{})
-		for i := 0; err == nil && i < len(page.Items); i++ {
-			err = cmp.Or(visit(&page.Items[i]), ctx.Err())
-		}
-		switch {
-		case errors.Is(err, errEnough):
-			return nil
-		case err != nil || !page.More:
-			return err
-		case q.Reverse:
-			q.Span.To = page.Next + "\x00"
-		default:
-			q.Span.From = page.Next
-		}
-	}
-}
-
-// each visits the records below a prefix, behind the one whose key goes on with after.
+// each visits the records below a prefix, behind the one whose key goes on with after. visit may return db.StopScan.
 func each[T any](
 	ctx context.Context, a *account, prefix, after string, visit func(rest string, meta *T, body []byte) error,
 ) error {
-	span := item.WithPrefix(prefix)
-	span.From += after + "\x00"
-	return a.scan(ctx, item.Range{Span: span}, func(i *store.Item) error {
-		meta, body, err := unframe[T](i.Values[0].Data)
-		if err != nil {
-			return err
-		}
-		return visit(strings.TrimPrefix(i.Key, prefix), meta, body)
+	return framedTable[T](prefix).ScanRows(ctx, a.rows, db.Query{After: after}, func(row db.Row[framed[T]]) error {
+		return visit(row.Key, row.Value.meta, row.Value.body)
 	})
 }
 
 // read gives nil if there is no such record.
 func read[T any](ctx context.Context, a *account, key string) (meta *T, body []byte, err error) {
-	value, ok := a.written[key]
-	if !ok && len(key) <= item.KeyMax {
-		i, err := a.items.Store.Item(ctx, a.items.Bucket, partition, key, store.ItemReader{})
-		if err == nil {
-			value = i.Values[0].Data
-		} else if !errors.Is(err, store.ErrNoItem) {
-			return nil, nil, err
-		}
-	}
-	if len(value) == 0 {
+	value, err := framedTable[T]("").Get(ctx, a.rows, key)
+	if errors.Is(err, db.ErrNotFound) {
 		return nil, nil, nil
 	}
-	return unframe[T](value)
+	if err != nil {
+		return nil, nil, err
+	}
+	return value.meta, value.body, nil
 }
 
 func (a *account) find(is func(*head) bool) *head {
@@ -222,23 +196,24 @@ type step struct {
 	now   time.Time
 	by    string // the id of a person, or the address of somebody outside; "": the service
 	grows bool   // so the quota counts
-	bytes int
-	// touched are the collections of which Options.Changed is told, and posted the keys that came into the outbox.
+	txn   *db.Txn
+	// touched are the collections of which Options.Changed is told, and posted what came into the outbox.
 	touched map[string]bool
-	posted  []string
+	posted  []db.Row[framed[outgoing]]
 
 	// These are found out when they are first needed.
 	who      *parties
 	contacts map[string]bool
 }
 
-func (t *step) set(key string, value []byte) {
-	t.written[key] = value
-	t.bytes += len(value)
-}
+// set writes a record; nil deletes it.
+func (t *step) set(key string, value []byte) { t.txn.Put(key, value) }
 
 // isFull tells that one more object might not fit into the step.
-func (t *step) isFull() bool { return len(t.written) > item.WritesMax-200 || t.bytes > 3<<20 }
+func (t *step) isFull() bool {
+	rows, bytes := t.txn.Size()
+	return rows > item.WritesMax-200 || bytes > 3<<20
+}
 
 func (t *step) save(h *head) {
 	t.set(headKeys+h.ID, frame(h, nil))
@@ -253,13 +228,32 @@ func (t *step) stamp() int64 {
 
 // change carries out a step, and then delivers what it has posted. f is called again when another node came first.
 func (s *Service) change(ctx context.Context, o Owner, keys [][]byte, f func(*step) error) error {
+	items, err := s.partitionOf(ctx, s.o.Store, o)
+	if err != nil {
+		return err
+	}
 	var t *step
-	err := s.turns.Do(ctx, o.account, func() error {
-		return record.Retry(ctx, func() (again bool, err error) {
-			t, err = s.attempt(ctx, o, keys, f)
-			return errors.Is(err, store.ErrPrecondition), err
-		})
+	err = s.committer.Run(ctx, items, func(txn *db.Txn) error {
+		a := &account{s: s, owner: o, keys: keys, items: txn.Partition(), rows: txn, memory: &parseShare{service: s}}
+		defer func() { a.memory.release() }() // f may put that of its request there
+		if err := a.readRoot(ctx); err != nil {
+			return err
+		}
+		t = &step{account: a, txn: txn, now: s.o.Now().UTC(), touched: map[string]bool{}}
+		if err := f(t); err != nil {
+			return err
+		}
+		if rows, _ := txn.Size(); rows > 0 {
+			t.saveRoot()
+		}
+		if !t.grows { // who is over her quota must still be able to delete
+			txn.SkipQuota()
+		}
+		return nil
 	})
+	if errors.Is(err, store.ErrTooLarge) || errors.Is(err, db.ErrTooManyWrites) {
+		return ErrTooLarge
+	}
 	if err != nil {
 		return err
 	}
@@ -268,38 +262,11 @@ func (s *Service) change(ctx context.Context, o Owner, keys [][]byte, f func(*st
 			s.o.Changed(o.ID, collection)
 		}
 	}
-	s.flush(ctx, t)
+	if len(t.posted) > 0 { // what fails is left to Resend
+		s.warn(context.WithoutCancel(ctx), "deliver an invitation", s.outbox(o).Flush(ctx, items, t.posted...))
+	}
 	return nil
 }
 
-func (s *Service) attempt(ctx context.Context, o Owner, keys [][]byte, f func(*step) error) (*step, error) {
-	request := s.o.Store.Begin(ctx, store.RequestOptions{})
-	defer request.End()
-	a, err := s.load(ctx, request, o, keys, &parseShare{service: s})
-	if err != nil {
-		return nil, err
-	}
-	defer func() { a.memory.release() }() // f may put that of its request there
-	a.written = map[string][]byte{}
-	t := &step{account: a, now: s.o.Now().UTC(), touched: map[string]bool{}}
-	if err := f(t); err != nil || len(t.written) == 0 {
-		return t, err
-	}
-	writes := []store.ItemWrite{{Key: rootKey, Data: frame(&t.root, nil), Condition: record.AsRead(t.revision)}}
-	delete(t.written, rootKey)
-	for _, key := range slices.Sorted(maps.Keys(t.written)) {
-		writes = append(writes, store.ItemWrite{Key: key, Data: t.written[key], Deleted: t.written[key] == nil})
-	}
-	if !t.grows { // who is over her quota must still be able to delete
-		unlimited := *t.items.Bucket
-		unlimited.Limits, unlimited.AccountBytesMax = catalog.Limits{}, 0
-		t.items.Bucket = &unlimited
-	}
-	if err = t.items.Change(ctx, writes...); errors.Is(err, store.ErrTooLarge) {
-		err = ErrTooLarge
-	}
-	return t, err
-}
-
 // saveRoot has the step stored though it changes nothing else.
-func (t *step) saveRoot() { t.set(rootKey, nil) }
+func (t *step) saveRoot() { t.set(rootKey, frame(&t.root, nil)) }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"grange/internal/calendar/ical"
+	"grange/internal/store/db"
 )
 
 // A page gets so many occurrences at most, and what is found within that much computing.
@@ -67,7 +68,7 @@ func agenda(
 			}
 			if busy > agendaTime {
 				cut = true
-				return errEnough
+				return db.StopScan
 			}
 			defer func(began time.Time) { busy += time.Since(began) }(time.Now())
 			event, err := ical.ParseObject(o.Data)

@@ -10,6 +10,7 @@ import (
 
 	"grange/internal/calendar/ical"
 	"grange/internal/store"
+	"grange/internal/store/db"
 )
 
 const (
@@ -152,7 +153,7 @@ func (a *account) isHeld(ctx context.Context, file string, chosen func(*head) bo
 	err = each(ctx, a, holderKeys+file+"/", "", func(place string, _ *struct{}, _ []byte) error {
 		collection, _, _ := strings.Cut(place, "/")
 		if held = chosen(a.byID(collection)); held {
-			return errEnough
+			return db.StopScan
 		}
 		return nil
 	})

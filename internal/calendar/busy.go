@@ -3,7 +3,6 @@ package calendar
 import (
 	"cmp"
 	"context"
-	"strings"
 	"time"
 
 	"grange/internal/calendar/ical"
@@ -37,7 +36,7 @@ func (t *step) timingOf(ctx context.Context, h *head, d *draft) ([]byte, error) 
 func (a *account) eachTiming(ctx context.Context, h *head, r Range, visit func(string, *ical.Object) error) error {
 	prefix := h.key(timings, "")
 	look := func(name string, s *span, times []byte) error {
-		if s == nil || !s.touches(r) {
+		if !s.touches(r) {
 			return nil
 		}
 		if err := a.memory.cover(ctx, times); err != nil {
@@ -49,20 +48,7 @@ func (a *account) eachTiming(ctx context.Context, h *head, r Range, visit func(s
 		}
 		return visit(name, o)
 	}
-	for key := range a.written {
-		if name, ok := strings.CutPrefix(key, prefix); ok {
-			s, times, err := read[span](ctx, a, key)
-			if err = cmp.Or(err, look(name, s, times)); err != nil {
-				return err
-			}
-		}
-	}
-	return each(ctx, a, prefix, "", func(name string, s *span, times []byte) error {
-		if _, replaced := a.written[prefix+name]; replaced {
-			return nil
-		}
-		return look(name, s, times)
-	})
+	return each(ctx, a, prefix, "", look)
 }
 
 // busy adds up calendars. offered has VAVAILABILITY components beside theirs.

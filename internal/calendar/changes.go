@@ -14,7 +14,7 @@ import (
 	"grange/internal/calendar/ical"
 	"grange/internal/calendar/vcard"
 	"grange/internal/cluster/index/item"
-	"grange/internal/store"
+	"grange/internal/store/db"
 )
 
 // logged is a change. The log serves both sync and history. Its body is who made the change, sealed.
@@ -98,7 +98,7 @@ func (c *Collection) Changes(
 	if token == "" || at.after != "" {
 		err = c.eachAfter(ctx, at.after, Range{}, func(o *Object) error {
 			if more = limit == 0; more {
-				return errEnough
+				return db.StopScan
 			}
 			limit, at.after = limit-1, o.Name
 			return visit(o.Name, o)
@@ -130,7 +130,7 @@ func (c *Collection) changedNames(ctx context.Context, a *account, at *syncToken
 		case number != numbered(at.sequence+1): // forgotten this moment
 			return ErrToken
 		case at.sequence == last || news && len(names) == limit:
-			return errEnough
+			return db.StopScan
 		case news:
 			names, seen[l.Name] = append(names, l.Name), true
 		}
@@ -152,14 +152,13 @@ type Change struct {
 
 // logBack visits the log from its end.
 func (c *Collection) logBack(ctx context.Context, a *account, visit func(int64, *logged, []byte) error) error {
-	prefix := c.head.key(changes, "")
-	return a.scan(ctx, item.Range{Span: item.WithPrefix(prefix), Reverse: true}, func(i *store.Item) error {
-		sequence, broken := strconv.ParseInt(strings.TrimPrefix(i.Key, prefix), 16, 64)
-		l, by, err := unframe[logged](i.Values[0].Data)
-		if err = cmp.Or(err, broken); err != nil {
-			return err
+	log := framedTable[logged](c.head.key(changes, ""))
+	return log.ScanRows(ctx, a.rows, db.Query{Reverse: true}, func(row db.Row[framed[logged]]) error {
+		sequence, err := strconv.ParseInt(row.Key, 16, 64)
+		if err != nil {
+			return fmt.Errorf("read the log: %w", err)
 		}
-		return visit(sequence, l, by)
+		return visit(sequence, row.Value.meta, row.Value.body)
 	})
 }
 
@@ -180,7 +179,7 @@ func (c *Collection) History(ctx context.Context, name string, before int64, vis
 		is, was := cmp.Or(later[l.Name], c.head.key(objects, l.Name)), c.head.key(versions, numbered(sequence))
 		switch later[l.Name] = was; {
 		case sequence <= since || len(later) > ObjectsMax:
-			return errEnough
+			return db.StopScan
 		case name != "" && l.Name != name || before != 0 && sequence >= before:
 			return nil
 		}
@@ -193,7 +192,7 @@ func (c *Collection) History(ctx context.Context, name string, before int64, vis
 			one.After, err = c.version(ctx, a, is, l.Name, l.After)
 		}
 		if err == nil && !visit(one) {
-			return errEnough
+			return db.StopScan
 		}
 		return unlessMissing(err)
 	})
@@ -261,7 +260,7 @@ func (c *Collection) UndoFrom(ctx context.Context, sequence int64) (left int, er
 	first, made := map[string]int64{}, map[string]bool{}
 	err = c.logBack(ctx, a, func(at int64, l *logged, _ []byte) error {
 		if at < sequence {
-			return errEnough
+			return db.StopScan
 		}
 		if first[l.Name], made[l.Name] = at, l.Before == ""; len(first) > 2*ObjectsMax {
 			return ErrTooMany
@@ -313,8 +312,8 @@ func (t *step) try(f func() error) error {
 	posted := len(t.posted)
 	err := f()
 	if err != nil {
-		for _, key := range t.posted[posted:] {
-			delete(t.written, key)
+		for _, m := range t.posted[posted:] {
+			t.txn.Discard(outboxKeys + m.Key)
 			t.Outgoing--
 		}
 		t.posted = t.posted[:posted]

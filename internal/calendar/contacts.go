@@ -10,6 +10,7 @@ import (
 
 	"grange/internal/calendar/vcard"
 	"grange/internal/lib/phrase"
+	"grange/internal/store/db"
 )
 
 // contactsMax is how many a search gives at most.
@@ -32,7 +33,7 @@ func Contacts(ctx context.Context, words string, books ...*Collection) (all []*C
 		err = books[i].Each(ctx, Range{}, func(o *Object) error {
 			card, err := vcard.Parse(o.Data)
 			if err != nil || len(all) == contactsMax {
-				return cmp.Or(err, errEnough)
+				return cmp.Or(err, db.StopScan)
 			}
 			if len(wanted) == 0 || hasWords(card, wanted) {
 				all = append(all, contactOf(books[i], o.Name, card))

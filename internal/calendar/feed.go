@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"grange/internal/calendar/ical"
+	"grange/internal/store/db"
 )
 
 const (
@@ -95,7 +96,7 @@ func mirror(ctx context.Context, pieces [][]byte, change func(func(*step, *head)
 			t.set(headKeys+h.ID, frame(h, nil))
 			return t.entries(ctx, h, from, Range{}, func(e *entry) error {
 				if more = t.isFull(); more {
-					return errEnough
+					return db.StopScan
 				}
 				if after = e.name; listed[e.UID] {
 					return nil

@@ -14,7 +14,7 @@ import (
 
 	"grange/internal/lib/id"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
@@ -143,14 +143,36 @@ const (
 
 // frame is a value: a record on one line, and any bytes.
 func frame[T any](meta *T, body []byte) []byte {
-	return append(append(bytes.TrimSpace(record.Encode(meta)), '\n'), body...)
+	return append(append(bytes.TrimSpace(db.Encode(meta)), '\n'), body...)
 }
 
 func unframe[T any](value []byte) (meta *T, body []byte, err error) {
 	line, body, _ := bytes.Cut(value, []byte{'\n'})
-	meta, err = record.Decode[T](line, "a record of a calendar")
+	meta, err = db.Decode[T](line, "a record of a calendar")
 	return meta, body, err
 }
+
+// framed is a record as frame stores it.
+type framed[T any] struct {
+	meta *T
+	body []byte
+}
+
+type frameCodec[T any] struct{}
+
+func (frameCodec[T]) Encode(_ string, value *framed[T]) []byte { return frame(value.meta, value.body) }
+
+func (frameCodec[T]) Decode(_ string, raw []byte) (*framed[T], error) {
+	meta, body, err := unframe[T](raw)
+	return &framed[T]{meta, body}, err
+}
+
+func framedTable[T any](prefix string) db.Table[framed[T]] {
+	return db.Table[framed[T]]{Prefix: prefix, Codec: frameCodec[T]{}}
+}
+
+// rawRows reads records of any type by their full keys.
+var rawRows = db.Table[[]byte]{Codec: db.Bytes{}}
 
 // The "info" of HPKE for what is sealed to a person.
 const (

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
-	"grange/internal/cluster/index/item"
 	"grange/internal/store"
 )
 
@@ -197,8 +196,8 @@ func (r *collectionRestore) copyItems(ctx context.Context) error {
 
 // copyBelow copies the items whose keys have one prefix to the same keys with another.
 func (r *collectionRestore) copyBelow(ctx context.Context, from, to string) error {
-	return r.source.scan(ctx, item.Range{Span: item.WithPrefix(from)}, func(i *store.Item) error {
-		return r.write(ctx, to+strings.TrimPrefix(i.Key, from), i.Values[0].Data)
+	return rawRows.Scan(ctx, r.source.rows, from, func(key string, value *[]byte) error {
+		return r.write(ctx, to+strings.TrimPrefix(key, from), *value)
 	})
 }
 

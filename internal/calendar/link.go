@@ -10,7 +10,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
@@ -72,7 +72,7 @@ func (h *Home) NewLink(ctx context.Context, title string, busyOnly bool, calenda
 			}
 			return nil
 		})
-		a.Set(prefix+hashed(code), record.Encode(&l), 0)
+		a.Set(prefix+hashed(code), db.Encode(&l), 0)
 		for _, c := range calendars {
 			a.Note(c.journal(audit.CalendarLinked, ""))
 			err = cmp.Or(err, editSharing(a, c.place(), func(s *sharing) error {

@@ -13,6 +13,7 @@ import (
 	"grange/internal/lib/panics"
 	"grange/internal/mail/mta"
 	"grange/internal/store"
+	"grange/internal/store/db"
 )
 
 // method is what a message is for (RFC 5546, 1.4).
@@ -56,25 +57,22 @@ func (t *step) post(out outgoing, calendar *ical.Component) {
 		}
 	}
 	out.By, out.Stamp, out.Posted = t.by, t.stamp(), t.now
-	key := outboxKeys + numbered(out.Stamp)
-	t.set(key, frame(&out, ical.Encode(calendar)))
-	t.posted = append(t.posted, key)
+	m := db.Row[framed[outgoing]]{Key: numbered(out.Stamp), Value: &framed[outgoing]{&out, ical.Encode(calendar)}}
+	outboxRows.Put(t.txn, m.Key, m.Value)
+	t.posted = append(t.posted, m)
 	t.Outgoing++
 }
 
-// flush delivers what a step has posted, also if the client has left. What fails is left to Resend.
-func (s *Service) flush(ctx context.Context, t *step) {
-	if len(t.posted) == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTime)
-	defer cancel()
-	for i := 0; i < len(t.posted) && ctx.Err() == nil; i++ {
-		out, body, err := unframe[outgoing](t.written[t.posted[i]])
-		if err == nil {
-			err = s.send(ctx, t.owner, out, body)
-		}
-		s.warn(ctx, "deliver an invitation", err)
+var outboxRows = framedTable[outgoing](outboxKeys)
+
+// outbox delivers what an owner has posted. Draining it takes over what a request has left.
+func (s *Service) outbox(from Owner) db.Outbox[framed[outgoing]] {
+	return db.Outbox[framed[outgoing]]{
+		Table: outboxRows, Timeout: flushTime,
+		Due: func(m *framed[outgoing]) bool { return s.o.Now().Sub(m.meta.Posted).Abs() > takeOver },
+		Deliver: func(ctx context.Context, _ string, m *framed[outgoing]) error {
+			return cmp.Or(s.send(ctx, from, m.meta, m.body), db.SkipWrite)
+		},
 	}
 }
 
@@ -150,15 +148,4 @@ func unlessFinal(err error) error {
 		return nil
 	}
 	return err
-}
-
-// resend takes over what a request has left in an outbox.
-func (a *account) resend(ctx context.Context) (failed error) {
-	err := each(ctx, a, outboxKeys, "", func(_ string, out *outgoing, body []byte) error {
-		if a.s.o.Now().Sub(out.Posted).Abs() > takeOver {
-			failed = cmp.Or(a.s.send(ctx, a.owner, out, body), failed)
-		}
-		return nil
-	})
-	return cmp.Or(err, failed)
 }

@@ -11,6 +11,7 @@ import (
 
 	"grange/internal/calendar/ical"
 	"grange/internal/calendar/vcard"
+	"grange/internal/store/db"
 )
 
 const (
@@ -116,7 +117,7 @@ func (t *step) receive(ctx context.Context, m message) (err error) {
 	case err != nil:
 		return err
 	case h == nil && (m.Method == reply || m.Method != request && t.Waiting == 0):
-		clear(t.written) // it is about nothing that she has
+		t.txn.DiscardAll() // it is about nothing that she has
 		return nil
 	case h == nil && !m.ByMail:
 		h = t.defaultFor(m.event.Kind)
@@ -170,7 +171,7 @@ func (h *Home) takeWaiting(ctx context.Context) (err error) {
 			}
 			err := each(ctx, t.account, waitingKeys, "", func(stamp string, w *waiting, body []byte) error {
 				if more = t.isFull(); more {
-					return errEnough
+					return db.StopScan
 				}
 				err := t.try(func() error { return t.take(ctx, w, body) })
 				if errors.Is(err, ErrLocked) {

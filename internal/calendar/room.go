@@ -11,7 +11,7 @@ import (
 
 	"grange/internal/calendar/ical"
 	"grange/internal/identity/people"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
@@ -65,7 +65,7 @@ func (h *Home) CreateRoom(ctx context.Context, owner, name string, p Properties)
 		if exists, err := h.s.exists(ctx, before.Owner, before.Collection); exists || err != nil {
 			return cmp.Or(err, ErrExists)
 		}
-		a.Set(roomSetting+name, record.Encode(&room{owner, c.ID}), revision)
+		a.Set(roomSetting+name, db.Encode(&room{owner, c.ID}), revision)
 		return nil
 	})
 	if err != nil {

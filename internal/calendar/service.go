@@ -15,7 +15,7 @@ import (
 	"grange/internal/lib/phrase"
 	"grange/internal/mail/mta"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Options are what the service is made of. Those without a default are needed.
@@ -45,7 +45,7 @@ type Service struct {
 	importing *semaphore.Weighted
 	fetching  *semaphore.Weighted
 	parsing   *semaphore.Weighted // see parseShare
-	turns     record.Turns[id.Account]
+	committer db.Committer
 }
 
 // New makes the service.
@@ -60,8 +60,9 @@ func newService(o Options) *Service {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.ParseMemory = cmp.Or(o.ParseMemory, defaultParseMemory)
 	return &Service{
-		parsing: semaphore.NewWeighted(o.ParseMemory),
-		o:       o, importing: semaphore.NewWeighted(ImportMax), fetching: semaphore.NewWeighted(feedsAtATime),
+		committer: db.Committer{RootKey: rootKey},
+		parsing:   semaphore.NewWeighted(o.ParseMemory),
+		o:         o, importing: semaphore.NewWeighted(ImportMax), fetching: semaphore.NewWeighted(feedsAtATime),
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/lib/panics"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // The settings of the catalog.
@@ -44,11 +44,11 @@ func (s *sharing) isEmpty() bool { return len(s.Grants) == 0 && !s.Public && len
 
 // setting reads a record of the catalog. If there is none, it is empty and has revision 0.
 func setting[T any](v catalog.View, name string) (*T, uint64, error) {
-	found, revision, err := record.Setting[T](v, name)
-	if errors.Is(err, record.ErrNotFound) {
+	row, err := db.Setting[T]{}.GetRow(v, name)
+	if errors.Is(err, db.ErrNotFound) {
 		err = nil
 	}
-	return cmp.Or(found, new(T)), revision, err
+	return cmp.Or(row.Value, new(T)), row.Revision, err
 }
 
 func (s *Service) sharingOf(ownerID, collection string) (*sharing, error) {
@@ -125,6 +125,21 @@ func (s *Service) sharersWith(p *people.Person) ([]string, error) {
 	return owners, nil
 }
 
+// Prefetch starts the barriers of all accounts that a person's request may read. See store.Store.Prefetch.
+func (s *Service) Prefetch(ctx context.Context, p *people.Person) {
+	if !s.o.Store.PrefetchPays(ctx) {
+		return
+	}
+	ownerIDs, _ := s.sharersWith(p) // a failure only costs time
+	var buckets []string
+	for _, ownerID := range ownerIDs {
+		if o, err := s.owner(ownerID); err == nil {
+			buckets = append(buckets, bucketName(o.account))
+		}
+	}
+	s.o.Store.Prefetch(ctx, buckets...)
+}
+
 func (h *Home) amend(ctx context.Context, f func(*people.Amendment) error) error {
 	return h.s.o.People.Amend(ctx, h.actor(), f)
 }
@@ -156,13 +171,13 @@ func editSharing(a *people.Amendment, place string, edit func(*sharing) error) e
 		case err != nil:
 			return err
 		case has && known == 0:
-			a.Set(name, record.Encode(&struct{}{}), 0)
+			a.Set(name, db.Encode(&struct{}{}), 0)
 		case !has && known != 0:
 			a.Set(name, nil, known)
 		}
 	}
 	if !s.isEmpty() {
-		a.Set(sharingSetting+place, record.Encode(s), revision)
+		a.Set(sharingSetting+place, db.Encode(s), revision)
 	} else if revision != 0 {
 		a.Set(sharingSetting+place, nil, revision)
 	}

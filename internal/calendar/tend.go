@@ -12,7 +12,7 @@ import (
 	"grange/internal/cluster/index/item"
 	"grange/internal/identity/people"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
@@ -26,7 +26,7 @@ func (s *Service) Resend(ctx context.Context) error {
 		if a.Outgoing > 0 {
 			ctx, cancel := context.WithTimeout(ctx, takeOver)
 			defer cancel()
-			s.warn(ctx, "deliver an invitation", a.resend(ctx))
+			s.warn(ctx, "deliver an invitation", s.outbox(a.owner).Drain(ctx, a.items))
 		}
 		return nil
 	})
@@ -57,7 +57,7 @@ func (s *Service) eachAccount(ctx context.Context, visit func(*account) error) (
 	err := s.o.Store.EachServiceBucket(ctx, bucketPrefix, func(b *catalog.Bucket) {
 		memory := &parseShare{service: s}
 		defer memory.release()
-		a := &account{items: record.Partition{Store: request, Bucket: b}}
+		a := &account{rows: db.Partition{Store: request, Bucket: b, Key: partition}}
 		r, _, err := read[root](ctx, a, rootKey)
 		if r != nil {
 			if a.owner, err = s.owner(r.Owner); err == nil {
@@ -71,7 +71,7 @@ func (s *Service) eachAccount(ctx context.Context, visit func(*account) error) (
 	return cmp.Or(err, failed)
 }
 
-// sweep has steps look at all records below a prefix, until look says errEnough.
+// sweep has steps look at all records below a prefix, until look says db.StopScan.
 func sweep[T any](
 	ctx context.Context, s *Service, o Owner, prefix string, look func(t *step, rest string, meta *T, body []byte) error,
 ) (err error) {
@@ -81,7 +81,7 @@ func sweep[T any](
 			after, more = from, false
 			return each(ctx, t.account, prefix, from, func(rest string, meta *T, body []byte) error {
 				if more = t.isFull(); more {
-					return errEnough
+					return db.StopScan
 				}
 				after = rest
 				return look(t, rest, meta, body)
@@ -151,7 +151,7 @@ func (a *account) clearAway(ctx context.Context, h *head) error {
 func (a *account) forgetChanges(ctx context.Context, h *head, old time.Time) error {
 	return sweep(ctx, a.s, a.owner, h.key(changes, ""), func(t *step, number string, l *logged, _ []byte) error {
 		if !l.Time.Before(old) {
-			return errEnough
+			return db.StopScan
 		}
 		n := t.Counts[h.ID]
 		n.Forgotten++
@@ -185,8 +185,9 @@ func (a *account) tidyAttachments(ctx context.Context, old time.Time) error {
 func (t *step) trimInbox(ctx context.Context) error {
 	inbox := t.byName(Inbox, InboxName)
 	return t.entries(ctx, inbox, "", Range{}, func(e *entry) error {
-		if len(t.written) > item.WritesMax/4 || t.now.Sub(e.Modified) < inboxKeeps && t.Counts[inbox.ID].Objects < inboxMax {
-			return errEnough
+		rows, _ := t.txn.Size()
+		if rows > item.WritesMax/4 || t.now.Sub(e.Modified) < inboxKeeps && t.Counts[inbox.ID].Objects < inboxMax {
+			return db.StopScan
 		}
 		return t.erase(inbox, e)
 	})

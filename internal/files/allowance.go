@@ -2,13 +2,11 @@ package files
 
 import (
 	"context"
-	"errors"
 	"io"
 	"sync"
 
 	"grange/internal/lib/admission"
 	"grange/internal/store"
-	"grange/internal/store/record"
 )
 
 const (
@@ -99,20 +97,15 @@ func (f *Files) count(ctx context.Context, l *Link, bytes int64) error {
 	if err != nil {
 		return err
 	}
-	for {
-		now, revision, err := record.Read[Link](ctx, all, linkKey(l.Code))
+	_, err = storedLinks.Upsert(ctx, all, linkKey(l.Code), func(stored *Link, exists bool) error {
 		switch {
-		case errors.Is(err, record.ErrNotFound):
+		case !exists:
 			return ErrNoLink
-		case err != nil:
-			return err
-		case bytes > now.UploadMax-now.Uploaded:
+		case bytes > stored.UploadMax-stored.Uploaded:
 			return ErrLinkFull
 		}
-		now.Uploaded += bytes
-		err = all.Change(ctx, record.Put(linkKey(l.Code), now, record.AsRead(revision)))
-		if !errors.Is(err, store.ErrPrecondition) {
-			return err
-		}
-	}
+		stored.Uploaded += bytes
+		return nil
+	})
+	return err
 }

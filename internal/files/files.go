@@ -26,6 +26,7 @@ import (
 	"grange/internal/lib/id"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/phrase"
+	"grange/internal/lib/quorum"
 	"grange/internal/lib/spool"
 	"grange/internal/store"
 	"grange/internal/store/access"
@@ -177,9 +178,19 @@ func (f *Files) Create(ctx context.Context, p *people.Person, account id.Account
 	return f.o.Store.KeepVersions(ctx, b, trashRule, KeepDays)
 }
 
+// Prefetch starts the barriers that a request for a bucket will need. See store.Store.Prefetch.
+func (f *Files) Prefetch(ctx context.Context, bucket string) {
+	if quorum.MayWrite(ctx) { // which may change the links to a file
+		f.o.Store.Prefetch(ctx, bucket, linksBucket)
+	} else {
+		f.o.Store.Prefetch(ctx, bucket)
+	}
+}
+
 // Open gives a bucket of a person, or of a group that she looks after. That of anybody else is ErrNotFound, for an
 // administrator too. The caller closes the tree.
 func (f *Files) Open(ctx context.Context, p *people.Person, bucket string, r Request) (*Tree, error) {
+	f.Prefetch(ctx, bucket)
 	request := f.o.Store.Begin(ctx, store.RequestOptions{
 		Origin: func() engine.Origin { return engine.Origin{Principal: p.Name, Address: r.Address, Request: r.ID} },
 	})

@@ -23,7 +23,7 @@ import (
 	"grange/internal/lib/phrase"
 	"grange/internal/store"
 	"grange/internal/store/access"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 var (
@@ -80,6 +80,9 @@ func (l *Link) allows(action access.Action, key string) bool {
 	}
 }
 
+// storedLinks has a partition for each bucket, and a row for each link into it.
+var storedLinks db.Table[Link]
+
 // linkKey is where a link is stored. Keys of items are not encrypted, so it is not the code.
 func linkKey(code string) string {
 	sum := sha256.Sum256([]byte(code))
@@ -87,12 +90,12 @@ func linkKey(code string) string {
 }
 
 // links are those into a bucket. It is ErrNoLink while nobody has ever made one.
-func (f *Files) links(ctx context.Context, bucket id.Bucket) (record.Partition, error) {
+func (f *Files) links(ctx context.Context, bucket id.Bucket) (db.Partition, error) {
 	b, err := f.o.Store.Bucket(ctx, linksBucket)
 	if errors.Is(err, store.ErrNoBucket) {
 		err = ErrNoLink
 	}
-	return record.Partition{Store: f.o.Store, Bucket: b, Key: strconv.FormatUint(uint64(bucket), 10)}, err
+	return db.Partition{Store: f.o.Store, Bucket: b, Key: strconv.FormatUint(uint64(bucket), 10)}, err
 }
 
 // NewLink says what a link is to be.
@@ -133,7 +136,7 @@ func (t *Tree) Share(ctx context.Context, n NewLink) (*Link, error) {
 			return nil, err
 		}
 	}
-	return l, all.Change(ctx, record.Put(linkKey(l.Code), l, record.AsRead(0)))
+	return l, storedLinks.Create(ctx, all, linkKey(l.Code), l)
 }
 
 // isSite tells whether the world is shown all files. Links into such a bucket would let strangers publish, and go round
@@ -152,7 +155,7 @@ func (t *Tree) Links(ctx context.Context) (found []*Link, err error) {
 	if err != nil {
 		return nil, err
 	}
-	err = record.Each(ctx, all, "", func(_ string, l *Link) error {
+	err = storedLinks.Scan(ctx, all, "", func(_ string, l *Link) error {
 		if t.files.o.Now().Before(l.Ends) {
 			found = append(found, l)
 		}
@@ -171,7 +174,7 @@ func (t *Tree) Revoke(ctx context.Context, chosen func(*Link) bool) error {
 	all, err := t.files.links(ctx, t.Bucket.ID)
 	for _, l := range links {
 		if err == nil && chosen(l) {
-			err = all.Change(ctx, store.ItemWrite{Key: linkKey(l.Code), Deleted: true})
+			err = storedLinks.Set(ctx, all, linkKey(l.Code), nil)
 		}
 	}
 	return err
@@ -216,15 +219,11 @@ func (t *Tree) changeLinks(ctx context.Context, path string, change func(*Link) 
 	}
 	all, err := t.files.links(ctx, t.Bucket.ID)
 	for i := 0; err == nil && i < len(links); i++ {
-		key := linkKey(links[i].Code)
-		err = record.Retry(ctx, func() (again bool, err error) {
-			l, revision, err := record.Read[Link](ctx, all, key)
-			if err == nil && change(l) {
-				err = all.Change(ctx, record.Put(key, l, record.AsRead(revision)))
-			} else if errors.Is(err, record.ErrNotFound) {
-				err = nil
+		_, err = storedLinks.Upsert(ctx, all, linkKey(links[i].Code), func(l *Link, exists bool) error {
+			if !exists || !change(l) {
+				return db.SkipWrite
 			}
-			return errors.Is(err, store.ErrPrecondition), err
+			return nil
 		})
 	}
 	return err
@@ -241,8 +240,8 @@ func (f *Files) Link(ctx context.Context, code string) (*Link, error) {
 	if err != nil {
 		return nil, err
 	}
-	l, _, err := record.Read[Link](ctx, all, linkKey(code))
-	if errors.Is(err, record.ErrNotFound) || err == nil && !f.o.Now().Before(l.Ends) {
+	l, err := storedLinks.Get(ctx, all, linkKey(code))
+	if errors.Is(err, db.ErrNotFound) || err == nil && !f.o.Now().Before(l.Ends) {
 		return nil, ErrNoLink
 	}
 	return l, err
@@ -337,12 +336,10 @@ func (f *Files) Tidy(ctx context.Context) error {
 			return err
 		}
 		for _, partition := range page.Partitions {
-			all := record.Partition{Store: f.o.Store, Bucket: b, Key: partition.Key}
-			err := record.Each(ctx, all, "", func(key string, l *Link) error {
-				if _, err := v.Bucket(l.Bucket); !errors.Is(err, catalog.ErrNotFound) && f.o.Now().Before(l.Ends) {
-					return err
-				}
-				return all.Change(ctx, store.ItemWrite{Key: key, Deleted: true})
+			all := db.Partition{Store: f.o.Store, Bucket: b, Key: partition.Key}
+			err := storedLinks.DeleteWhere(ctx, all, func(_ string, l *Link) bool {
+				_, err := v.Bucket(l.Bucket)
+				return errors.Is(err, catalog.ErrNotFound) || !f.o.Now().Before(l.Ends)
 			})
 			if err != nil {
 				return err

@@ -11,7 +11,7 @@ import (
 	"grange/internal/identity/people"
 	"grange/internal/lib/id"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // linkGrants lists the share links that a person has made: in her own buckets, and in those of any group.
@@ -42,7 +42,7 @@ func (f *Files) linkGrants(ctx context.Context, p *people.Person) (all []people.
 		}
 		for _, partition := range page.Partitions {
 			q.Span.From = partition.Key + "\x00"
-			ofBucket := record.Partition{Store: f.o.Store, Bucket: links, Key: partition.Key}
+			ofBucket := db.Partition{Store: f.o.Store, Bucket: links, Key: partition.Key}
 			found, err := f.linkGrantsIn(ctx, v, ofBucket, p, groupOf)
 			if err != nil {
 				return nil, fmt.Errorf("list the links into bucket %s: %w", partition.Key, err)
@@ -53,7 +53,7 @@ func (f *Files) linkGrants(ctx context.Context, p *people.Person) (all []people.
 }
 
 func (f *Files) linkGrantsIn(
-	ctx context.Context, v catalog.View, links record.Partition, p *people.Person, groupOf map[id.Account]string,
+	ctx context.Context, v catalog.View, links db.Partition, p *people.Person, groupOf map[id.Account]string,
 ) (all []people.Grant, _ error) {
 	number, err := strconv.ParseUint(links.Key, 10, 64)
 	if err != nil {
@@ -79,14 +79,14 @@ func (f *Files) linkGrantsIn(
 		template.Groups = []string{groupID}
 		template.Lapsed = !manages
 	}
-	err = record.Each(ctx, links, "", func(key string, l *Link) error {
+	err = storedLinks.Scan(ctx, links, "", func(key string, l *Link) error {
 		if l.Maker != p.ID || !f.o.Now().Before(l.Ends) {
 			return nil
 		}
 		g := template
 		g.ID, g.PrivateName, g.Created = key, l.Path, l.Created
 		g.Revoke = func(ctx context.Context, _ people.Actor) error {
-			return links.Change(ctx, store.ItemWrite{Key: key, Deleted: true})
+			return storedLinks.Set(ctx, links, key, nil)
 		}
 		all = append(all, g)
 		return nil

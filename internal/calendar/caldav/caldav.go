@@ -21,6 +21,7 @@ import (
 	"grange/internal/calendar/push"
 	"grange/internal/calendar/vcard"
 	"grange/internal/files/dav"
+	"grange/internal/identity/people"
 	"grange/internal/lib/admission"
 	"grange/internal/lib/phrase"
 )
@@ -73,10 +74,10 @@ func IsSignpost(path string) bool {
 // Mounts are its paths. Windows asks "/" before it mounts files, and wants to hear of locks there.
 func (s *Server) Mounts() []dav.Mount {
 	return []dav.Mount{
-		{Name: "calendars", Prefix: "/", Serve: s.serve, Options: map[string]string{
+		{Name: "calendars", Prefix: "/", Serve: s.serve, Prefetch: s.prefetch, Options: map[string]string{
 			"DAV": "1, 2, 3, " + features, "Allow": methods, "MS-Author-Via": "DAV",
 		}},
-		{Name: "calendars", Prefix: Root, Serve: s.serve, Options: map[string]string{
+		{Name: "calendars", Prefix: Root, Serve: s.serve, Prefetch: s.prefetch, Options: map[string]string{
 			"DAV": "1, 3, " + features, "Allow": methods,
 		}},
 		{Name: "public", Prefix: "/.well-known/", Public: true, Serve: wellKnown},
@@ -85,6 +86,10 @@ func (s *Server) Mounts() []dav.Mount {
 		s.publicMount(attachmentPath, (*call).serveAttachment),
 		s.publicMount(sogoPath, (*call).redirectSOGo),
 	}
+}
+
+func (s *Server) prefetch(ctx context.Context, _ *dav.Request, p *people.Person) {
+	s.o.Calendars.Prefetch(ctx, p)
 }
 
 // wellKnown answers by 307, after which every client keeps its method and its body (RFC 6764 §5).

@@ -19,6 +19,7 @@ import (
 	"grange/internal/identity/auth"
 	"grange/internal/identity/people"
 	"grange/internal/lib/admission"
+	"grange/internal/lib/barrier"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/quorum"
 	"grange/internal/netx/content"
@@ -65,7 +66,10 @@ type Mount struct {
 	Public bool
 	// Options are the headers by which OPTIONS is answered to everybody; nil: it is a request like any other.
 	Options map[string]string
-	Serve   func(context.Context, *Request) error
+	// Prefetch, if set, starts the barriers that Serve will need, while a known login is still being checked. The person
+	// is as she was when she logged in.
+	Prefetch func(context.Context, *Request, *people.Person)
+	Serve    func(context.Context, *Request) error
 }
 
 // RequestEnd is what a request came to.
@@ -119,6 +123,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !mount.Public {
 		ctx = quorum.WithAccess(ctx, exchange.AccessOf(r, quorum.MemberRead))
 	}
+	ctx, end := barrier.Share(ctx)
+	defer end()
 	err := panics.Do("dav request", func() error { return q.serve(ctx, &mount) })
 	broken := err != nil && q.W.Status != 0
 	if err != nil {
@@ -159,7 +165,7 @@ func (q *Request) serve(ctx context.Context, m *Mount) error {
 			return Refuse(http.StatusForbidden, "Other sites cannot send forms here.")
 		}
 		q.W.Header().Set("Cross-Origin-Resource-Policy", "same-origin")
-		if err := q.signIn(ctx); err != nil {
+		if err := q.signIn(ctx, m); err != nil {
 			return err
 		}
 	}
@@ -177,13 +183,16 @@ func (q *Request) serve(ctx context.Context, m *Mount) error {
 }
 
 // signIn finds out who asks (RFC 7617).
-func (q *Request) signIn(ctx context.Context) (err error) {
+func (q *Request) signIn(ctx context.Context, m *Mount) (err error) {
 	o, a := &q.server.o, people.Attempt{Client: q.Client, Agent: "DAV"}
 	if a.Name, a.Password, _ = q.BasicAuth(); a.Name == "" {
 		return people.ErrRefused
 	}
 	a.Name = a.Name[strings.LastIndexByte(a.Name, '\\')+1:] // Windows puts the name of a host before it
 	holds := func(login *people.Program) bool {
+		if m.Prefetch != nil {
+			m.Prefetch(ctx, q, login.Person)
+		}
 		q.Person, err = o.People.PersonOf(ctx, login)
 		return err == nil
 	}
@@ -210,7 +219,7 @@ func (q *Request) signIn(ctx context.Context) (err error) {
 
 // PersonNow is who asks, as she is now. It is people.ErrRefused if the login has ended since the request began.
 func (q *Request) PersonNow(ctx context.Context) (*people.Person, error) {
-	return q.server.o.People.PersonOf(ctx, q.Login)
+	return q.server.o.People.PersonOf(barrier.Unshared(ctx), q.Login)
 }
 
 // Take counts memory until the request ends. The error is admission.ErrBusy.

@@ -20,6 +20,8 @@ import (
 	"grange/internal/cluster/index/object"
 	"grange/internal/files"
 	"grange/internal/files/dav"
+	"grange/internal/identity/people"
+	"grange/internal/lib/barrier"
 	"grange/internal/lib/format"
 	"grange/internal/netx/exchange"
 	"grange/internal/netx/sigv4"
@@ -42,6 +44,10 @@ func Mount(f *files.Files, region string) dav.Mount {
 		Name: "files", Prefix: Prefix,
 		Options: map[string]string{
 			"DAV": "1, 2, 3, sabredav-partialupdate", "Allow": allowed, "MS-Author-Via": "DAV", "Accept-Patch": patchType,
+		},
+		Prefetch: func(ctx context.Context, q *dav.Request, _ *people.Person) {
+			bucket, _, _ := strings.Cut(strings.TrimPrefix(q.URL.Path, Prefix), "/")
+			f.Prefetch(ctx, bucket)
 		},
 		Serve: func(ctx context.Context, q *dav.Request) error {
 			c := &call{Request: q, files: f, how: files.Request{
@@ -142,6 +148,7 @@ func (c *call) makeBucket(ctx context.Context) error {
 
 // reopen opens the bucket of the request anew, if the person still may.
 func (c *call) reopen(ctx context.Context) (*files.Tree, error) {
+	ctx = barrier.Unshared(ctx)
 	p, err := c.PersonNow(ctx)
 	if err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"grange/internal/lib/admission"
+	"grange/internal/lib/barrier"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/quorum"
 	"grange/internal/mail/imapwire"
@@ -202,7 +203,9 @@ func (c *conn) next(ctx context.Context) (err error) {
 			carryOut = c.read()
 			c.permit = nil
 		}
-		err = carryOut(quorum.Begin(ctx, quorum.Write))
+		ctx, end := barrier.Share(quorum.Begin(ctx, quorum.Write))
+		defer end()
+		err = carryOut(ctx)
 	}, func() { err = errors.Join(err, c.w.Flush()) })
 	if c.afterAnswer != nil {
 		c.afterAnswer()

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"grange/internal/lib/barrier"
 	"grange/internal/lib/quorum"
 	"grange/internal/mail/mailbox"
 )
@@ -76,7 +77,7 @@ func (q *request) events(ctx context.Context) error {
 	if !quorum.IsStale(ctx) { // its header did not say "stale", so the stream ends with the majority
 		ctx = quorum.WithAccess(ctx, quorum.Write)
 	}
-	q.stream(ctx, now)
+	q.stream(barrier.Unshared(ctx), now)
 	return nil
 }
 

@@ -19,6 +19,7 @@ import (
 	signin "grange/internal/identity/auth"
 	"grange/internal/identity/people"
 	"grange/internal/lib/admission"
+	"grange/internal/lib/barrier"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/quorum"
 	"grange/internal/lib/spool"
@@ -122,7 +123,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *Server) route(pattern string, most int, serve func(*request, context.Context) error) {
 	inFlight := admission.NewAllotment(most, 2*maxConcurrent) // she may have two devices at work
 	s.routes.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-		ctx := quorum.WithAccess(r.Context(), accessOf(r))
+		ctx, end := barrier.Share(quorum.WithAccess(r.Context(), accessOf(r)))
+		defer end()
 		q := &request{Server: s, w: w, r: r}
 		err := panics.Do("jmap request", func() error { return q.signIn(ctx) })
 		if err == nil && !inFlight.Add(q.login.Person.ID, 1) {

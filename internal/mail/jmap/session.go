@@ -27,7 +27,10 @@ func (q *request) signIn(ctx context.Context) (err error) {
 	if a.Name, a.Password, _ = q.r.BasicAuth(); a.Name == "" {
 		return people.ErrRefused
 	}
-	holds := func(login *mailbox.Login) bool { return login.Holds(ctx) == nil }
+	holds := func(login *mailbox.Login) bool {
+		q.o.Mailboxes.PrefetchFor(ctx, login.Person)
+		return login.Holds(ctx) == nil
+	}
 	q.login, err = q.logins.LogIn(&a, holds, func() (*mailbox.Login, error) { return q.o.Mailboxes.LogIn(ctx, a) })
 	if err != nil {
 		return err

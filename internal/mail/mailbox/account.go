@@ -1,7 +1,6 @@
 package mailbox
 
 import (
-	"container/list"
 	"context"
 	"errors"
 	"sync"
@@ -14,7 +13,7 @@ import (
 	"grange/internal/cluster/index/item"
 	"grange/internal/identity/people"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // account is what all on this node share who use one mailbox.
@@ -24,13 +23,9 @@ type account struct {
 	resealing atomic.Bool
 	reading   *semaphore.Weighted // one at a time reads what changed
 
-	// The newest index that is known here, as long as the cache or any view keeps it. Service.mu guards both.
+	mu sync.Mutex
+	// newest is the newest index that is known here, as long as the cache or any view keeps it.
 	newest weak.Pointer[index]
-	cached *list.Element
-
-	mu         sync.Mutex
-	queue      []*request
-	committing bool
 }
 
 // handle is a mailbox for the time of one operation.
@@ -45,10 +40,8 @@ type handle struct {
 }
 
 // items is the partition, without the quota: who is over it must still be able to read, sort and delete.
-func (h *handle) items() record.Partition {
-	b := *h.bucket
-	b.Limits, b.AccountBytesMax = catalog.Limits{}, 0
-	return record.Partition{Store: h.s.o.Store, Bucket: &b, Key: partition}
+func (h *handle) items() db.Partition {
+	return db.Partition{Store: h.s.o.Store, Bucket: h.bucket, Key: partition}.WithoutQuota()
 }
 
 // eachItem visits the items of a span, in their order.
@@ -65,28 +58,17 @@ func (h *handle) eachItem(ctx context.Context, from *store.Store, span item.Span
 	}
 }
 
-// front is the revisions of the head, and of the item by which a node asks for its turn; 0: there is none.
-func (h *handle) front(ctx context.Context) (head, turn uint64, err error) {
-	a, err := h.s.o.Store.ItemRevisions(ctx, h.bucket, item.Range{
-		Partition: partition, Span: item.WithPrefix(frontPrefix), Limit: 2,
-	})
-	for i := range a.Items {
-		if a.Items[i].Key == headKey {
-			head = a.Items[i].Revision
-		} else {
-			turn = a.Items[i].Revision
-		}
-	}
-	return head, turn, err
-}
-
 // current is the index with all that was acknowledged before the call.
 func (h *handle) current(ctx context.Context) (*index, error) {
-	revision, _, err := h.front(ctx)
+	revision, err := h.s.committer.RootRevision(ctx, h.items())
 	if err != nil {
 		return nil, err
 	}
-	return h.atLeast(ctx, revision)
+	x, err := h.atLeast(ctx, revision)
+	if err == nil && x.revision > revision { // the replica here may lack contents that the cached index names
+		h.s.o.Store.ExpectChange(ctx, h.bucket, partition)
+	}
+	return x, err
 }
 
 // atLeast is the index with a head of that revision, or a later one.
@@ -122,7 +104,7 @@ func (h *handle) load(ctx context.Context) (*draft, error) {
 	if err := h.eachItem(ctx, h.s.o.Store, item.WithPrefix(indexPrefix), d.apply); err != nil {
 		return nil, err
 	}
-	revision, _, err := h.front(ctx)
+	revision, err := h.s.committer.RootRevision(ctx, h.items())
 	if err != nil || revision == d.revision {
 		return d, err
 	}
@@ -144,19 +126,19 @@ func (h *handle) catchUp(ctx context.Context, d *draft) error {
 	}
 }
 
-// cachedIndex keeps an index in memory that nobody may be looking at.
-type cachedIndex struct {
-	of    *account
-	index *index
-	bytes int64
+// indexCost is about how many bytes an index takes in memory.
+func indexCost(_ *account, x *index) int64 {
+	const entryBytes, labelBytes = 96, 500
+	stored, _ := x.totals()
+	return int64(stored*entryBytes + (len(x.folders)+len(x.keywords))*labelBytes)
 }
 
 // known is the newest index that is in memory, or an empty one.
 func (a *account) known() *index {
-	a.s.mu.Lock()
-	defer a.s.mu.Unlock()
-	if a.cached != nil {
-		a.s.cache.MoveToFront(a.cached)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if x, ok := a.s.cache.Get(a); ok {
+		return x
 	}
 	if x := a.newest.Value(); x != nil {
 		return x
@@ -164,27 +146,13 @@ func (a *account) known() *index {
 	return new(index)
 }
 
-// publish makes an index known. The cache drops those that were not used for the longest time, but never the last.
+// publish makes an index known, unless a newer one is.
 func (a *account) publish(x *index) {
-	const entryBytes, labelBytes = 96, 500
-	stored, _ := x.totals()
-	c := &cachedIndex{a, x, int64(stored*entryBytes + (len(x.folders)+len(x.keywords))*labelBytes)}
-	s := a.s
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	if old := a.newest.Value(); old != nil && old.revision >= x.revision {
 		return
 	}
-	drop := func(e *list.Element) {
-		old, _ := s.cache.Remove(e).(*cachedIndex)
-		s.cachedBytes -= old.bytes
-		old.of.cached = nil
-	}
-	if a.cached != nil {
-		drop(a.cached)
-	}
-	a.newest, a.cached = weak.Make(x), s.cache.PushFront(c)
-	for s.cachedBytes += c.bytes; s.cachedBytes > s.o.CacheBytes && s.cache.Len() > 1; {
-		drop(s.cache.Back())
-	}
+	a.newest = weak.Make(x)
+	a.s.cache.Put(a, x)
 }

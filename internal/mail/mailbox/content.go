@@ -31,9 +31,10 @@ func blobAt(t time.Time) blobID { return blobID(t.Unix()) << 32 }
 
 func (b blobID) key() string { return fmt.Sprintf("%s%016x", blobPrefix, uint64(b)) }
 
-// storedContent is durable, and no message yet.
+// storedContent is the sealed content of a message that has no entry yet.
 type storedContent struct {
-	entry   Entry // without a blob, it seemed to be in the mailbox already
+	object  *store.StagedObject // nil without a blob
+	entry   Entry               // without a blob, it seemed to be in the mailbox already
 	flags   []string
 	summary []byte
 	key     *dataKey
@@ -88,28 +89,62 @@ func (h *handle) roomForMessages(ctx context.Context, messages []NewMessage) (*c
 	return b, err
 }
 
-// storeContents seals and stores what messages consist of. What never becomes a message is left to Tidy.
-func (h *handle) storeContents(ctx context.Context, b *catalog.Bucket, messages []NewMessage) ([]storedContent, error) {
+// maxStagedMessages is how many contents one change carries in its own command. More are committed before it.
+const maxStagedMessages = 8
+
+// stageContents seals and stages what messages consist of; addMessage commits it. The caller calls closeContents. What
+// is committed and never becomes a message is left to Tidy.
+func (h *handle) stageContents(ctx context.Context, b *catalog.Bucket, messages []NewMessage) ([]storedContent, error) {
 	stored := make([]storedContent, len(messages))
 	together, ctx := errgroup.WithContext(ctx)
-	together.SetLimit(8)
+	together.SetLimit(maxStagedMessages)
 	for i := range messages {
 		together.Go(func() (err error) {
 			defer panics.Recover("mailbox write", &err)
-			stored[i], err = h.storeContent(ctx, b, &messages[i])
-			// New mail comes before deleted mail, of which the oldest goes first. That of the last day stays in any case.
-			for keep := KeepDeleted; errors.Is(err, store.ErrQuota) && keep >= 24*time.Hour; keep /= 3 {
-				if err = h.forget(ctx, h.s.o.Now().Add(-keep)); err == nil {
-					stored[i], err = h.storeContent(ctx, b, &messages[i])
+			return h.makingRoom(ctx, func() (err error) {
+				closeContents(stored[i : i+1])
+				stored[i], err = h.stageContent(ctx, b, &messages[i])
+				if stored[i].object == nil || len(messages) <= maxStagedMessages {
+					return err
 				}
-			}
-			return err
+				return h.s.o.Store.CommitStaged(ctx, stored[i].object)
+			})
 		})
 	}
-	return stored, together.Wait()
+	if err := together.Wait(); err != nil {
+		closeContents(stored)
+		return nil, err
+	}
+	return stored, nil
 }
 
-func (h *handle) storeContent(ctx context.Context, b *catalog.Bucket, m *NewMessage) (c storedContent, err error) {
+func closeContents(stored []storedContent) {
+	for i := range stored {
+		if stored[i].object != nil {
+			stored[i].object.Close()
+		}
+	}
+}
+
+// makingRoom repeats write while the bucket is full. New mail comes before deleted mail, of which the oldest goes
+// first. That of the last day stays in any case.
+func (h *handle) makingRoom(ctx context.Context, write func() error) error {
+	err := write()
+	for keep := KeepDeleted; errors.Is(err, store.ErrQuota) && keep >= 24*time.Hour; keep /= 3 {
+		if err := h.forget(ctx, h.s.o.Now().Add(-keep)); err != nil {
+			return fmt.Errorf("forget deleted mail: %w", err)
+		}
+		err = write()
+	}
+	return err
+}
+
+// doMakingRoom is do for a change that commits staged contents.
+func (h *handle) doMakingRoom(ctx context.Context, f func(*tx) error) error {
+	return h.makingRoom(ctx, func() error { return h.do(ctx, f) })
+}
+
+func (h *handle) stageContent(ctx context.Context, b *catalog.Bucket, m *NewMessage) (c storedContent, err error) {
 	now, known := h.s.o.Now().UTC(), h.known()
 	received := cmp.Or(m.Received, now)
 	_, zone := received.Zone()
@@ -135,7 +170,7 @@ func (h *handle) storeContent(ctx context.Context, b *catalog.Bucket, m *NewMess
 	front := appendBytes(appendBytes([]byte{binaryFormat}, c.key.wrapped), salt[:])
 	sealed := seal.NewEncrypter(&c.key.content, &salt, message.Reader(m.Content))
 	defer sealed.Close()
-	_, err = h.s.o.Store.PutObject(ctx, b, store.PutOptions{
+	c.object, err = h.s.o.Store.StageObject(ctx, b, store.PutOptions{
 		Key: c.entry.blob.key(), Body: io.MultiReader(bytes.NewReader(front), sealed),
 		Size:      int64(len(front)) + seal.SealedSize(m.Content.Size()),
 		Condition: object.Condition{IfNoneMatch: []string{"*"}},

@@ -5,8 +5,7 @@ import (
 	"context"
 	"errors"
 
-	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Document reads something small that a frontend keeps in a mailbox, sealed as the mail is. It is empty when there is
@@ -16,22 +15,22 @@ func (m *Mailbox) Document(ctx context.Context, name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, _, err := m.readDocument(ctx, h, documentPrefix+name)
-	return data, err
+	return m.readDocument(ctx, h.items(), documentPrefix+name)
 }
 
-func (m *Mailbox) readDocument(ctx context.Context, h *handle, key string) (data []byte, revision uint64, err error) {
-	i, err := h.s.o.Store.Item(ctx, h.bucket, partition, key, store.ItemReader{})
-	if errors.Is(err, store.ErrNoItem) {
-		return nil, 0, nil
+func (m *Mailbox) readDocument(ctx context.Context, from db.Source, key string) ([]byte, error) {
+	sealed, err := rawRows.Get(ctx, from, key)
+	if errors.Is(err, db.ErrNotFound) {
+		return nil, nil
 	}
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	if data, err = m.login.keys.unbox(valueOf(i), key); errors.Is(err, errClosed) {
-		err = nil
+	data, err := m.login.keys.unbox(*sealed, key)
+	if errors.Is(err, errClosed) {
+		return nil, nil
 	}
-	return data, i.Revision, err
+	return data, err
 }
 
 // ChangeDocument replaces a document by what f makes of it, in one step. f may be called several times, and does not
@@ -45,8 +44,9 @@ func (m *Mailbox) ChangeDocument(ctx context.Context, name string, f func(old []
 	if err != nil {
 		return err
 	}
-	for key := documentPrefix + name; ; {
-		old, revision, err := m.readDocument(ctx, h, key)
+	key := documentPrefix + name
+	return db.Transact(ctx, h.items(), func(rows *db.Txn) error {
+		old, err := m.readDocument(ctx, rows, key)
 		if err != nil {
 			return err
 		}
@@ -57,9 +57,7 @@ func (m *Mailbox) ChangeDocument(ctx context.Context, name string, f func(old []
 		if len(data) > DocumentMax {
 			return ErrLimit
 		}
-		err = h.items().Change(ctx, store.ItemWrite{Key: key, Data: k.box(data, key), Condition: record.AsRead(revision)})
-		if !errors.Is(err, store.ErrPrecondition) {
-			return err
-		}
-	}
+		rows.Put(key, k.box(data, key))
+		return nil
+	})
 }

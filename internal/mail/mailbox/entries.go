@@ -98,6 +98,7 @@ func (x *index) byOnce(once uint64) *Entry {
 func (t *tx) addMessage(id FolderID, c *storedContent, flags flagSet) (Entry, error) {
 	if old := t.byOnce(c.entry.once); old != nil {
 		if c.entry.blob != 0 && c.entry.blob != old.blob {
+			t.rows.PutObject(c.object)
 			t.condemn([]condemned{{Blob: c.entry.blob}})
 		}
 		return *old, nil
@@ -108,6 +109,7 @@ func (t *tx) addMessage(id FolderID, c *storedContent, flags flagSet) (Entry, er
 	if t.LastMessage == math.MaxUint32 {
 		return Entry{}, ErrLimit
 	}
+	t.rows.PutObject(c.object)
 	t.LastMessage++
 	e := c.entry
 	e.Message = t.LastMessage
@@ -197,17 +199,19 @@ func (h *handle) storeFor(ctx context.Context, ids []FolderID, messages []NewMes
 	if err != nil {
 		return nil, err
 	}
-	return h.storeContents(ctx, b, messages)
+	return h.stageContents(ctx, b, messages)
 }
 
-// addStored makes messages of stored contents, with an entry in each folder, and gives those of the first.
+// addStored makes messages of stored contents, with an entry in each folder, and gives those of the first. It closes
+// the contents.
 func (h *handle) addStored(ctx context.Context, ids []FolderID, stored []storedContent) ([]Entry, error) {
-	return change(ctx, h, func(t *tx) ([]Entry, error) {
-		added := make([]Entry, len(stored))
+	defer closeContents(stored)
+	added := make([]Entry, len(stored))
+	err := h.doMakingRoom(ctx, func(t *tx) error {
 		for n, id := range ids {
 			f, err := t.target(t.before, id)
 			if err != nil {
-				return nil, err
+				return err
 			}
 			for i := range stored {
 				flags, err := t.parseFlags(stored[i].flags, t.rights(f).Has("w"))
@@ -219,12 +223,16 @@ func (h *handle) addStored(ctx context.Context, ids []FolderID, stored []storedC
 					_, err = t.add(id, added[i], flags)
 				}
 				if err != nil {
-					return nil, err
+					return err
 				}
 			}
 		}
-		return added, nil
+		return nil
 	})
+	if err != nil {
+		return nil, err
+	}
+	return added, nil
 }
 
 // takeBackTimeout is how long a caller who has failed, or left, is cleaned up after.

@@ -7,9 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"grange/internal/cluster/index/item"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // The items of a mailbox; see docs/formats/mailbox.md.
@@ -17,7 +16,6 @@ const (
 	partition = "mailbox"
 
 	indexPrefix  = "i/"
-	frontPrefix  = "i/0" // of the two that are read before each use
 	headKey      = "i/0head"
 	turnKey      = "i/0turn"
 	keywordsKey  = "i/keywords"
@@ -31,6 +29,9 @@ const (
 
 // binaryFormat is the first byte of all that is not a record.
 const binaryFormat = 1
+
+// rawRows reads and writes items of the partition by their full keys, undecoded.
+var rawRows = db.Table[[]byte]{Codec: db.Bytes{}}
 
 var errFormat = errors.New("mailbox: stored in a form that this program does not know")
 
@@ -119,7 +120,7 @@ func valueOf(i *store.Item) []byte {
 
 // decodeInto reads a record over what is there.
 func decodeInto[T any](to *T, i *store.Item) error {
-	one, err := record.Decode[T](valueOf(i), i.Key)
+	one, err := db.Decode[T](valueOf(i), i.Key)
 	if err == nil {
 		*to = *one
 	}
@@ -156,22 +157,22 @@ func (d *draft) apply(i *store.Item) error {
 	return nil
 }
 
-// writesSince are the writes that make this index of an earlier one, unless somebody else has changed that.
-func (x *index) writesSince(old *index) []store.ItemWrite {
-	writes := []store.ItemWrite{record.Put(headKey, &x.head, record.AsRead(old.revision))}
+// putChanges writes the items in which this index differs from an earlier one.
+func (x *index) putChanges(rows *db.Txn, old *index) {
+	rows.Put(headKey, db.Encode(&x.head))
 	if len(x.keywords) != len(old.keywords) {
-		writes = append(writes, record.Put(keywordsKey, &x.keywords, item.Condition{}))
+		rows.Put(keywordsKey, db.Encode(&x.keywords))
 	}
 	none := new(folder)
 	compare := func(id FolderID, was, now *folder) {
 		for _, p := range now.pages {
 			if n, ok := was.findPage(p.number); !ok || was.pages[n] != p {
-				writes = append(writes, store.ItemWrite{Key: pageKey(id, p.number), Data: p.encode()})
+				rows.Put(pageKey(id, p.number), p.encode())
 			}
 		}
 		for _, p := range was.pages {
 			if _, ok := now.findPage(p.number); !ok {
-				writes = append(writes, store.ItemWrite{Key: pageKey(id, p.number), Deleted: true})
+				rows.Put(pageKey(id, p.number), nil)
 			}
 		}
 	}
@@ -183,14 +184,13 @@ func (x *index) writesSince(old *index) []store.ItemWrite {
 		if was == nil {
 			was = none
 		}
-		writes = append(writes, record.Put(folderKey(id), &now.folderRecord, item.Condition{}))
+		rows.Put(folderKey(id), db.Encode(&now.folderRecord))
 		compare(id, was, now)
 	}
 	for id, was := range old.folders {
 		if x.folders[id] == nil {
-			writes = append(writes, store.ItemWrite{Key: folderKey(id), Deleted: true})
+			rows.Put(folderKey(id), nil)
 			compare(id, was, none)
 		}
 	}
-	return writes
 }

@@ -12,7 +12,7 @@ func FuzzStoredForms(f *testing.F) {
 	}).encode())
 	f.Add(encodePack([]sealedSummary{{1, []byte{0, 1}, []byte("a")}, {2, []byte{0, 1}, []byte("b")}}))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		var keys keyring
+		keys := newKeyring(nil)
 		if plain, err := keys.unbox(raw, labelPlace); err == nil {
 			t.Errorf("noise opens to %q", plain)
 		}

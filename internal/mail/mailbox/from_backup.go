@@ -44,7 +44,7 @@ func OpenBackup(ctx context.Context, from *store.Store, b *catalog.Bucket) (*Bac
 	if err != nil {
 		return nil, fmt.Errorf("read the index of a mailbox: %w", err)
 	}
-	return &Backup{source: source, index: x, reader: Mailbox{login: &Login{s: s}}}, nil
+	return &Backup{source: source, index: x, reader: Mailbox{login: s.newLogin(nil, nil, nil)}}, nil
 }
 
 // folders are those that were not deleted, the oldest first.

@@ -8,10 +8,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"grange/internal/identity/people"
+	"grange/internal/lib/lru"
 	"grange/internal/lib/seal"
 )
 
@@ -91,14 +91,15 @@ func (k *dataKey) box(plain []byte, place string) []byte {
 type keyring struct {
 	private [][]byte
 
-	mu   sync.Mutex
-	open map[string]*dataKey
+	open *lru.Cache[string, *dataKey] // by their wrapped forms
+}
+
+func newKeyring(private [][]byte) keyring {
+	return keyring{private, &lru.Cache[string, *dataKey]{MaxCost: openKeysMax}}
 }
 
 func (r *keyring) unwrap(wrapped []byte) (*dataKey, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if k := r.open[string(wrapped)]; k != nil {
+	if k, ok := r.open.Get(string(wrapped)); ok {
 		return k, nil
 	}
 	if len(wrapped) == 0 || wrapped[0] > wrappedToPerson {
@@ -118,10 +119,7 @@ func (r *keyring) unwrap(wrapped []byte) (*dataKey, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.open == nil || len(r.open) == openKeysMax {
-		r.open = make(map[string]*dataKey)
-	}
-	r.open[string(wrapped)] = k
+	r.open.Put(string(wrapped), k)
 	return k, nil
 }
 

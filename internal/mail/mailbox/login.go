@@ -6,10 +6,10 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"sync"
 
 	"grange/internal/identity/people"
 	"grange/internal/lib/id"
+	"grange/internal/lib/lru"
 )
 
 // Login is a person with her private keys, for as long as what she gave holds. Every operation of a mailbox asks that
@@ -22,8 +22,14 @@ type Login struct {
 	now  func(context.Context) (*people.Person, error)
 	keys keyring
 
-	mu    sync.Mutex
-	names map[uint64]string // the labels that were opened, by their hashes, which differ from mailbox to mailbox
+	names *lru.Cache[uint64, string] // the labels that were opened, by their hashes, which differ from mailbox to mailbox
+}
+
+func (s *Service) newLogin(
+	p *people.Person, private [][]byte, now func(context.Context) (*people.Person, error),
+) *Login {
+	names := &lru.Cache[uint64, string]{MaxCost: FoldersMax + KeywordsMax}
+	return &Login{Person: p, s: s, now: now, keys: newKeyring(private), names: names}
 }
 
 // LogIn checks what a mail program gives: a name or an address, and a password or an app password for mail. The errors
@@ -43,10 +49,8 @@ func (s *Service) LogIn(ctx context.Context, a people.Attempt) (*Login, error) {
 	if program.Private == nil {
 		return nil, people.ErrKeyClosed
 	}
-	return &Login{
-		Person: program.Person, s: s, keys: keyring{private: program.Person.PrivateKeys(program.Private)},
-		now: func(ctx context.Context) (*people.Person, error) { return s.o.People.PersonOf(ctx, program) },
-	}, nil
+	now := func(ctx context.Context) (*people.Person, error) { return s.o.People.PersonOf(ctx, program) }
+	return s.newLogin(program.Person, program.Person.PrivateKeys(program.Private), now), nil
 }
 
 // ForSession is the login of a browser's session that was just checked. It is people.ErrKeyClosed when the session does
@@ -67,7 +71,7 @@ func (s *Service) sessionLogin(then *people.Person, private [][]byte) *Login {
 		}
 		return p, err
 	}
-	return &Login{Person: then, s: s, keys: keyring{private: private}, now: now}
+	return s.newLogin(then, private, now)
 }
 
 // Holds is people.ErrRefused when the login has ended.
@@ -128,6 +132,7 @@ func (l *Login) Own(ctx context.Context) (*Mailbox, error) {
 
 // Shared are the mailboxes of her groups, by name. A group has one once mail was taken for it.
 func (l *Login) Shared(ctx context.Context) (all []*Mailbox, err error) {
+	l.s.PrefetchFor(ctx, l.Person)
 	p, err := l.now(ctx)
 	if err != nil {
 		return nil, err
@@ -151,6 +156,7 @@ func (l *Login) Shared(ctx context.Context) (all []*Mailbox, err error) {
 // permit begins every operation: it finds out whether the login holds, and as whom it acts.
 func (m *Mailbox) permit(ctx context.Context) (*handle, error) {
 	s := m.login.s
+	s.Prefetch(ctx, m.Owner)
 	p, err := m.login.now(ctx)
 	if err != nil {
 		return nil, err

@@ -2,7 +2,6 @@ package mailbox
 
 import (
 	"cmp"
-	"container/list"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -16,9 +15,10 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/people"
 	"grange/internal/lib/id"
+	"grange/internal/lib/lru"
 	"grange/internal/lib/panics"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // bucketPrefix and the id of an account are the name of the bucket with its mail.
@@ -47,11 +47,13 @@ type Service struct {
 	stop    func()
 	running sync.WaitGroup
 
-	mu          sync.Mutex
-	closed      bool
-	accounts    map[id.Bucket]*account
-	cache       list.List // of *cachedIndex, the last used first
-	cachedBytes int64
+	committer *db.Committer
+	// cache keeps indexes in memory that nobody may be looking at.
+	cache *lru.Cache[*account, *index]
+
+	mu       sync.Mutex
+	closed   bool
+	accounts map[id.Bucket]*account
 }
 
 // New makes the service, which must be closed.
@@ -61,7 +63,10 @@ func New(o Options) *Service {
 		o.Now = time.Now
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	s := &Service{o: o, stop: stop, accounts: make(map[id.Bucket]*account)}
+	s := &Service{
+		o: o, stop: stop, accounts: make(map[id.Bucket]*account), committer: newCommitter(),
+		cache: &lru.Cache[*account, *index]{MaxCost: o.CacheBytes, Cost: indexCost},
+	}
 	s.start = func(f func(context.Context)) {
 		s.running.Go(func() {
 			defer panics.Recover("mailbox maintenance", nil)
@@ -167,8 +172,31 @@ func (t *tx) renewValidity(upTo uint32) bool {
 	return true
 }
 
+// Prefetch lets the barriers that a request needs for these mailboxes overlap with the catalog's, which it would else
+// cross first. It returns at once. See store.Store.Prefetch.
+func (s *Service) Prefetch(ctx context.Context, owners ...Owner) {
+	if !s.o.Store.PrefetchPays(ctx) {
+		return
+	}
+	var buckets []string
+	for _, o := range owners {
+		buckets = append(buckets, bucketName(s.o.People.RememberedAccount(o.Person, o.Group)))
+	}
+	s.o.Store.Prefetch(ctx, buckets...)
+}
+
+// PrefetchFor is Prefetch for the mailboxes of a person and of her groups.
+func (s *Service) PrefetchFor(ctx context.Context, p *people.Person) {
+	owners := []Owner{{Person: p.ID}}
+	for _, groupID := range p.Groups {
+		owners = append(owners, Owner{Group: groupID})
+	}
+	s.Prefetch(ctx, owners...)
+}
+
 // forDelivery opens a mailbox that takes mail.
 func (s *Service) forDelivery(ctx context.Context, o Owner) (*handle, error) {
+	s.Prefetch(ctx, o)
 	if o.Group != "" {
 		g, err := s.o.People.Group(ctx, o.Group)
 		if err != nil {
@@ -223,11 +251,12 @@ func (s *Service) Deliver(ctx context.Context, o Owner, d Delivery) error {
 			return err
 		}
 	}
-	stored, err := h.storeContents(ctx, b, one)
+	stored, err := h.stageContents(ctx, b, one)
 	if err != nil {
 		return err
 	}
-	return h.do(ctx, func(t *tx) error {
+	defer closeContents(stored)
+	return h.doMakingRoom(ctx, func(t *tx) error {
 		f, err := t.destination(&d)
 		if err != nil {
 			return err
@@ -287,27 +316,27 @@ func (s *Service) HasFolder(ctx context.Context, o Owner, name string) (bool, er
 
 // Settings is a partition beside a mailbox, for what delivery has to read: rules, for example. It goes with the
 // mailbox, and is sealed with the cluster's key only. The caller bounds it.
-func (s *Service) Settings(ctx context.Context, o Owner) (record.Partition, error) {
+func (s *Service) Settings(ctx context.Context, o Owner) (db.Partition, error) {
 	h, err := s.forDelivery(ctx, o)
 	if err != nil {
-		return record.Partition{}, err
+		return db.Partition{}, err
 	}
 	return h.settings(), nil
 }
 
 // Settings is Service.Settings for a login. It is ErrDenied unless that may do everything in the mailbox.
-func (m *Mailbox) Settings(ctx context.Context) (record.Partition, error) {
+func (m *Mailbox) Settings(ctx context.Context) (db.Partition, error) {
 	h, err := m.permit(ctx)
 	if err != nil {
-		return record.Partition{}, err
+		return db.Partition{}, err
 	}
 	if h.rights(nil) != AllRights {
-		return record.Partition{}, ErrDenied
+		return db.Partition{}, ErrDenied
 	}
 	return h.settings(), nil
 }
 
-func (h *handle) settings() record.Partition {
+func (h *handle) settings() db.Partition {
 	p := h.items()
 	p.Key = "settings"
 	return p

@@ -5,18 +5,18 @@ import (
 
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // StoredSettings is Settings for the mailbox of an account whatever the state of its owner. It makes no mailbox: the
 // error is ErrNoMailbox. The caller has just read the catalog.
-func (s *Service) StoredSettings(ctx context.Context, account id.Account) (record.Partition, error) {
+func (s *Service) StoredSettings(ctx context.Context, account id.Account) (db.Partition, error) {
 	if account == (id.Account{}) || !s.o.Store.HasServiceBucket(bucketName(account)) {
-		return record.Partition{}, ErrNoMailbox
+		return db.Partition{}, ErrNoMailbox
 	}
 	b, err := s.o.Store.ServiceBucket(ctx, bucketName(account), account)
 	if err != nil {
-		return record.Partition{}, err
+		return db.Partition{}, err
 	}
 	return s.handleOf(b).settings(), nil
 }

@@ -9,12 +9,13 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"time"
 
 	"grange/internal/cluster/index/item"
 	"grange/internal/lib/quorum"
 	"grange/internal/mail/message"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Summaries are stored loose when they come. Those of packMessages ids are put into one item when the last has come, so
@@ -26,6 +27,7 @@ const (
 	// packsAtATime are read together, for summariesAtATime entries.
 	packsAtATime     = 8
 	summariesAtATime = 512
+	packTimeout      = time.Minute
 )
 
 type sealedSummary struct {
@@ -88,42 +90,44 @@ func decodePack(raw []byte) (all []sealedSummary, keys int, err error) {
 	return all, keys, d.err
 }
 
-// looseWrites store new summaries, which are ascending.
-func looseWrites(all []sealedSummary) (writes []store.ItemWrite) {
+// putLoose stores new summaries, which are ascending.
+func putLoose(rows *db.Txn, all []sealedSummary) {
 	for len(all) > 0 {
 		first, n := all[0].message, 1
 		for n < len(all) && all[n].message.pack() == first.pack() {
 			n++
 		}
 		key := fmt.Sprintf("%s%02x", first.pack().loosePrefix(), uint32(first%packMessages))
-		writes, all = append(writes, store.ItemWrite{Key: key, Data: encodePack(all[:n])}), all[n:]
+		rows.Put(key, encodePack(all[:n]))
+		all = all[n:]
 	}
-	return writes
 }
 
-// packFull makes the packs whose last summaries have just been stored. One that is not made is slower to read.
-func (h *handle) packFull(ctx context.Context, stored []sealedSummary) {
+// packFull makes the packs whose last summaries have just been stored, in the background. One that is not made is
+// slower to read.
+func (h *handle) packFull(stored []sealedSummary) {
 	for _, s := range stored {
-		if n := s.message.pack(); n != (s.message + 1).pack() {
+		n := s.message.pack()
+		if n == (s.message + 1).pack() {
+			continue
+		}
+		h.s.background(func(ctx context.Context) {
+			ctx, cancel := context.WithTimeout(quorum.Begin(ctx, quorum.Write), packTimeout)
+			defer cancel()
 			if err := h.repack(ctx, n, func(*sealedSummary) bool { return true }); err != nil {
 				h.s.o.Logger.LogAttrs(ctx, slog.LevelDebug, "summaries of mail stay loose", slog.Any("error", err))
 			}
-		}
+		})
 	}
 }
 
-// repack puts what is loose into its pack, in one step. keep sees each summary, and may change it.
+// repack puts what is loose into its pack, in one transaction. keep sees each summary, and may change it.
 func (h *handle) repack(ctx context.Context, n packNumber, keep func(*sealedSummary) bool) error {
-	for {
+	return db.Transact(ctx, h.items(), func(rows *db.Txn) error {
 		var kept []sealedSummary
-		writes := []store.ItemWrite{{Key: n.key(), Condition: record.AsRead(0)}}
-		take := func(i *store.Item) error {
-			if i.Key == n.key() {
-				writes[0].Condition = record.AsRead(i.Revision)
-			} else {
-				writes = append(writes, store.ItemWrite{Key: i.Key, Deleted: true, Condition: record.AsRead(i.Revision)})
-			}
-			all, _, err := decodePack(valueOf(i))
+		take := func(key string, raw *[]byte) error {
+			rawRows.Delete(rows, key)
+			all, _, err := decodePack(*raw)
 			for _, s := range all {
 				if keep(&s) {
 					kept = append(kept, s)
@@ -131,18 +135,21 @@ func (h *handle) repack(ctx context.Context, n packNumber, keep func(*sealedSumm
 			}
 			return err
 		}
-		for _, span := range []item.Span{n.upTo(n), item.WithPrefix(n.loosePrefix())} {
-			if err := h.eachItem(ctx, h.s.o.Store, span, take); err != nil {
-				return err
-			}
+		pack, err := rawRows.Get(ctx, rows, n.key())
+		if err == nil {
+			err = take(n.key(), pack)
 		}
-		if writes[0].Deleted = len(kept) == 0; len(kept) > 0 {
-			writes[0].Data = encodePack(kept)
+		if err != nil && !errors.Is(err, db.ErrNotFound) {
+			return fmt.Errorf("read a pack of summaries: %w", err)
 		}
-		if err := h.items().Change(ctx, writes...); !errors.Is(err, store.ErrPrecondition) {
-			return err
+		if err := rawRows.Scan(ctx, rows, n.loosePrefix(), take); err != nil {
+			return fmt.Errorf("read loose summaries: %w", err)
 		}
-	}
+		if len(kept) > 0 {
+			rows.Put(n.key(), encodePack(kept))
+		}
+		return nil
+	})
 }
 
 // Summaries visits entries that a view of this mailbox has shown, in the given order, each with the summary of its

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"grange/internal/identity/people"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // ticket names an entry, and has the data key of its content.
@@ -23,19 +23,19 @@ func (m *Mailbox) Ticket(id FolderID, uid uint32, c *Content) []byte {
 	if c.key != nil {
 		t.Wrapped, t.Key = c.key.wrapped, c.key.content[:]
 	}
-	return record.Encode(&t)
+	return db.Encode(&t)
 }
 
 // OpenTicket opens the message of a ticket for a session that was just checked, if the entry is still there for her.
 func (s *Service) OpenTicket(ctx context.Context, one *people.Session, raw []byte) (*Content, error) {
-	t, err := record.Decode[ticket](raw, "ticket")
+	t, err := db.Decode[ticket](raw, "ticket")
 	if err != nil {
 		return nil, err
 	}
 	k := new(dataKey)
 	copy(k.content[:], t.Key)
 	m := &Mailbox{Owner: Owner{Group: t.Group}, login: s.sessionLogin(one.Person, nil)}
-	m.login.keys.open = map[string]*dataKey{string(t.Wrapped): k}
+	m.login.keys.open.Put(string(t.Wrapped), k)
 	h, err := m.permit(ctx)
 	if err != nil {
 		return nil, err

@@ -11,9 +11,8 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
-	"grange/internal/cluster/index/item"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
@@ -29,10 +28,12 @@ type condemned struct {
 	Message MessageID `json:"message,omitempty"` // 0: it never became one
 }
 
+// condemnedLists holds what waits to be deleted, under the first blob of each list.
+var condemnedLists = db.Table[[]condemned]{Prefix: condemnedPrefix}
+
 func (t *tx) condemn(all []condemned) {
 	if len(all) > 0 {
-		key := fmt.Sprintf("%s%016x", condemnedPrefix, uint64(all[0].Blob))
-		t.writes = append(t.writes, record.Put(key, &all, item.Condition{}))
+		condemnedLists.Put(t.rows, fmt.Sprintf("%016x", uint64(all[0].Blob)), &all)
 	}
 }
 
@@ -71,15 +72,16 @@ func (h *handle) forget(ctx context.Context, upTo time.Time) (err error) {
 			return err
 		}
 	}
-	items := h.items()
-	return record.Each(ctx, items, condemnedPrefix, func(key string, all *[]condemned) error {
-		for some := range slices.Chunk(*all, 1000) {
-			if err := h.deleteCondemned(ctx, some); err != nil {
-				return err
-			}
+	return db.Outbox[[]condemned]{Table: condemnedLists, Deliver: h.deleteList}.Drain(ctx, h.items())
+}
+
+func (h *handle) deleteList(ctx context.Context, _ string, all *[]condemned) error {
+	for some := range slices.Chunk(*all, 1000) {
+		if err := h.deleteCondemned(ctx, some); err != nil {
+			return err
 		}
-		return items.Change(ctx, store.ItemWrite{Key: key, Deleted: true})
-	})
+	}
+	return nil
 }
 
 // forgetSome tells whether there may be more. Entries are only ever copied from entries, within a change: so a message

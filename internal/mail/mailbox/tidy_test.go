@@ -2,6 +2,7 @@ package mailbox_test
 
 import (
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -80,8 +81,10 @@ func TestANodeThatWasPausedAcknowledgesNoMessageWhoseContentIsGone(t *testing.T)
 	w.Deliver(w.m.Owner, letter(1))
 	later := mailboxtest.On(t, w.Parts)
 	later.Pass(2 * day)
+	// So many that their contents are committed before their entries.
+	many := slices.Repeat([]mailbox.NewMessage{delivery(letter(2)).NewMessage}, 8)
 	pause := sync.OnceFunc(func() {
-		for len(w.stored("m/")) < 2 && time.Since(began) < time.Minute {
+		for len(w.stored("m/")) <= len(many) && time.Since(began) < time.Minute {
 			time.Sleep(time.Millisecond)
 		}
 		if err := later.Mailboxes.Tidy(t.Context()); err != nil || len(w.stored("m/")) != 1 {
@@ -89,7 +92,7 @@ func TestANodeThatWasPausedAcknowledgesNoMessageWhoseContentIsGone(t *testing.T)
 		}
 	})
 	slow := mailbox.NewMessage{Content: slowContent{strings.NewReader("x"), pause}}
-	if _, err := w.m.Append(t.Context(), w.inbox, delivery(letter(2)).NewMessage, slow); err == nil {
+	if _, err := w.m.Append(t.Context(), w.inbox, append(many, slow)...); err == nil {
 		t.Error("it was acknowledged")
 	}
 	w.Deliver(w.m.Owner, letter(3)) // though its clock is behind the fence

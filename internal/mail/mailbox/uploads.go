@@ -33,7 +33,11 @@ func (m *Mailbox) Upload(ctx context.Context, content message.Content) (string, 
 	if err != nil {
 		return "", err
 	}
-	stored, err := h.storeContent(ctx, b, &NewMessage{Content: content})
+	stored, err := h.stageContent(ctx, b, &NewMessage{Content: content})
+	if err == nil {
+		defer stored.object.Close()
+		err = h.s.o.Store.CommitStaged(ctx, stored.object)
+	}
 	if errors.Is(err, store.ErrQuota) {
 		return "", ErrQuota
 	}

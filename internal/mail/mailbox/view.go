@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/index/item"
+	"grange/internal/lib/barrier"
 	"grange/internal/store"
 )
 
@@ -80,20 +81,15 @@ func (m *Mailbox) read(l *label) string {
 	if l.Plain != "" {
 		return l.Plain
 	}
-	m.login.mu.Lock()
-	defer m.login.mu.Unlock()
-	if name, ok := m.login.names[l.Hash]; ok {
+	if name, ok := m.login.names.Get(l.Hash); ok {
 		return name
 	}
 	name, err := m.login.keys.unbox(l.Sealed, labelPlace)
 	if err != nil {
 		return ""
 	}
-	if m.login.names == nil || len(m.login.names) > FoldersMax+KeywordsMax {
-		m.login.names = make(map[uint64]string)
-	}
-	m.login.names[l.Hash] = string(name)
-	return m.login.names[l.Hash]
+	m.login.names.Put(l.Hash, string(name))
+	return string(name)
 }
 
 func (m *Mailbox) nameOf(f *folder) string {
@@ -146,6 +142,7 @@ func (v *View) HasKeyword(e *Entry, keyword string) bool {
 // Wait returns when View.ModSeq has passed a modification sequence, or with an error: that of the context, or within a
 // minute that of a login that has ended.
 func (m *Mailbox) Wait(ctx context.Context, modSeq uint64) error {
+	ctx = barrier.Unshared(ctx)
 	for {
 		h, err := m.permit(ctx)
 		if err != nil {

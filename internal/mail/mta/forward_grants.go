@@ -87,13 +87,13 @@ func (m *MTA) forwardGrants(ctx context.Context, p *people.Person) (all []people
 		if err != nil {
 			return nil, err
 		}
-		forwards, err := filter.Forwards(ctx, settings)
+		forwards, err := filter.Forwards(ctx, record.Partition(settings))
 		if err != nil {
 			return nil, err
 		}
 		for _, f := range forwards {
 			if o.Person == p.ID || f.Issuer == p.ID {
-				all = append(all, m.ruleGrant(v, o, settings, f))
+				all = append(all, m.ruleGrant(v, o, record.Partition(settings), f))
 			}
 		}
 	}

@@ -124,7 +124,7 @@ func Read(ctx context.Context, m *mailbox.Mailbox) (*Settings, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, _, err := readOrZero[Settings](ctx, p, settingsKey)
+	s, _, err := readOrZero[Settings](ctx, record.Partition(p), settingsKey)
 	return s, err
 }
 
@@ -135,7 +135,7 @@ func Change(ctx context.Context, m *mailbox.Mailbox, change func(*Settings) erro
 	if err != nil {
 		return err
 	}
-	return update(ctx, p, settingsKey, func(s *Settings) error {
+	return update(ctx, record.Partition(p), settingsKey, func(s *Settings) error {
 		if s.Scripts == nil {
 			s.Scripts = make(map[string]string)
 		}
