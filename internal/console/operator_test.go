@@ -55,11 +55,13 @@ func newAdminAPI(parts *storetest.Parts, members *people.People) http.Handler {
 
 // operatorTexts are the keys that the pages for operators put together.
 func operatorTexts(t *testing.T, texts map[string]string) (keys []string) {
-	of := func(typeName string) []string { return constants(t, "../admin", typeName) }
+	of := func(typeName string) []string { return constants(t, "../ops/health", typeName) }
+	settings := constants(t, "../admin", "Setting")
 	spans := constants(t, "../ops/timeseries", "Span")
 	for prefix, values := range map[string][]string{
-		"state": of("State"), "content": of("Content"), "service": of("Service"), "program": of("ProgramState"),
-		"setting": of("Setting"), "about": of("Setting"), "span": spans, "ago": spans,
+		"state": of("State"), "content": of("Content"), "service": of("Service"),
+		"program": constants(t, "../admin", "ProgramState"),
+		"setting": settings, "about": settings, "span": spans, "ago": spans,
 		"part": of("ServiceName"), "part-state": append(of("State"), string(admin.Off)),
 		"step": constants(t, ".", "procedureStep"), "disk": constants(t, "../cluster/block/disk", "State")[1:],
 		"public.port": constants(t, "../cluster/reach", "PortState"),
