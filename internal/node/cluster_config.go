@@ -15,6 +15,7 @@ import (
 	"grange/internal/admin"
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/atomicfile"
+	"grange/internal/lib/cadence"
 	"grange/internal/node/config"
 	"grange/internal/store/record"
 )
@@ -62,7 +63,7 @@ func newConfigCopy(n *node) *configCopy {
 
 // run follows the catalog until ctx ends.
 func (c *configCopy) run(ctx context.Context) error {
-	tick := time.NewTicker(configInterval)
+	tick := cadence.NewTicker(configInterval)
 	defer tick.Stop()
 	for {
 		values, _, err := readClusterValues(c.n.catalog.View())

@@ -5,6 +5,8 @@ import (
 	"os"
 	"runtime/debug"
 	"time"
+
+	"grange/internal/lib/cadence"
 )
 
 const (
@@ -32,7 +34,7 @@ func (n *node) paceCollector(ctx context.Context) error {
 		debug.ReadGCStats(&stats)
 		return stats.NumGC
 	}
-	tick := time.NewTicker(collectLook)
+	tick := cadence.NewTicker(collectLook)
 	defer tick.Stop()
 	busy, quiet := false, 0
 	for last, first := cycles(), true; ; first = false {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
 	tlsnet "grange/internal/raft/transport/tls"
 )
@@ -37,7 +38,7 @@ type readinessCheck struct {
 
 // run looks until ctx ends.
 func (h *readinessCheck) run(ctx context.Context) error {
-	tick := time.NewTicker(healthEvery)
+	tick := cadence.NewTicker(healthEvery)
 	defer tick.Stop()
 	for {
 		h.n.keyWatch.scanSecrets(ctx)

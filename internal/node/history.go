@@ -10,6 +10,7 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/cluster/catalog"
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
 	"grange/internal/lib/kv"
 	"grange/internal/lib/panics"
@@ -46,7 +47,7 @@ func (n *node) keepHistory(ctx context.Context) error {
 
 // recordHistory decides when to read and when to save.
 func recordHistory(ctx context.Context, r *timeseries.Recorder, read func() timeseries.Reading, save func()) {
-	tick := time.NewTicker(readingEvery)
+	tick := cadence.NewTicker(readingEvery)
 	defer tick.Stop()
 	r.Record(read())
 	for saved, due := time.Now(), historySaveIdle; ; {

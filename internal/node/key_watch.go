@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/seal"
 	"grange/internal/lib/textfile"
 	"grange/internal/node/datadir"
@@ -49,7 +50,7 @@ func (w *keyWatch) run(ctx context.Context) error {
 	if info, err := os.Stat(path); path == "" || err == nil && !info.Mode().IsRegular() {
 		return nil
 	}
-	tick := time.NewTicker(keyFileCheckInterval)
+	tick := cadence.NewTicker(keyFileCheckInterval)
 	defer tick.Stop()
 	for {
 		select {

@@ -14,6 +14,7 @@ import (
 
 	"grange/internal/cluster/diskspace"
 	"grange/internal/cluster/recovery"
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
 	"grange/internal/lib/kv"
 	"grange/internal/node/datadir"
@@ -128,7 +129,7 @@ func metaToOpen(path string) int64 {
 // awaitRoom waits until the disk of a directory has the room that it takes to open what is there. If something has
 // filled it to the last byte, the ballast is given up first.
 func (n *node) awaitRoom(ctx context.Context, path string, need func() int64) error {
-	tick := time.NewTicker(diskspace.IdleInterval)
+	tick := cadence.NewTicker(diskspace.IdleInterval)
 	defer tick.Stop()
 	for {
 		u, err := vfs.Default.GetDiskUsage(path)

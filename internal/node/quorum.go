@@ -4,9 +4,9 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
-	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
 	"grange/internal/lib/quorum"
 	"grange/internal/netx/exchange"
@@ -19,7 +19,7 @@ func (n *node) newQuorumMonitor() *quorum.Monitor {
 
 // watchQuorum samples the groups of this node until ctx ends.
 func (n *node) watchQuorum(ctx context.Context) error {
-	tick := time.NewTicker(quorum.SampleInterval)
+	tick := cadence.NewTicker(quorum.SampleInterval)
 	defer tick.Stop()
 	samples := map[id.Group]quorum.Sample{}
 	for {

@@ -16,6 +16,7 @@ import (
 	"grange/internal/cluster/discovery"
 	"grange/internal/cluster/reach"
 	"grange/internal/lib/atomicfile"
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
 	"grange/internal/node/config"
@@ -64,7 +65,7 @@ func (r *reachability) offers() (all []reach.Offer) {
 
 // watchAddresses follows this machine's addresses, and keeps the last reports on disk.
 func (r *reachability) watchAddresses(ctx context.Context) error {
-	tick := time.NewTicker(5 * time.Second)
+	tick := cadence.NewTicker(5 * time.Second)
 	defer tick.Stop()
 	saved := map[id.Node]reach.Report{}
 	for {

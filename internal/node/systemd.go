@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/diskspace"
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/handover"
 	"grange/internal/lib/id"
 )
@@ -63,7 +64,7 @@ func (n *node) supervise(ctx context.Context) (stop func()) {
 }
 
 func (s *supervisor) run(ctx context.Context) {
-	tick := time.NewTicker(superviseInterval)
+	tick := cadence.NewTicker(superviseInterval)
 	defer tick.Stop()
 	for {
 		select {

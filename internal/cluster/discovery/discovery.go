@@ -22,6 +22,7 @@ import (
 
 	"grange/internal/cluster/membership"
 	"grange/internal/cluster/relay"
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/kv"
 	"grange/internal/raft/transport"
 
@@ -200,7 +201,7 @@ func (m *Service) PeerConnected(other id.Node, from netip.Addr) {
 
 // Run keeps meeting until ctx ends.
 func (m *Service) Run(ctx context.Context) error {
-	tick := time.NewTicker(meetTick)
+	tick := cadence.NewTicker(meetTick)
 	defer tick.Stop()
 	for {
 		if time.Since(m.looked) >= lookEvery {

@@ -15,6 +15,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"grange/internal/lib/ballast"
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
 )
 
@@ -230,7 +231,7 @@ func (r *Monitor) giveUp() {
 
 // Run looks while nobody asks, and makes the ballast whole when there is room for it beside the reserve.
 func (r *Monitor) Run(ctx context.Context) error {
-	tick := time.NewTicker(IdleInterval)
+	tick := cadence.NewTicker(IdleInterval)
 	defer tick.Stop()
 	for {
 		r.Level()

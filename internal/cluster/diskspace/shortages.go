@@ -11,6 +11,7 @@ import (
 	"grange/internal/cluster/membership"
 
 	"grange/internal/cluster/relay"
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
 	"grange/internal/raft/raftgroup"
 	"grange/internal/raft/raftgroup/core"
@@ -197,7 +198,7 @@ func (s *Cluster) Handlers() map[string]transport.Handler {
 
 // Run tells the others while this node's disk is short, and once when it is not any more.
 func (s *Cluster) Run(ctx context.Context) error {
-	look := time.NewTicker(shortageEvery / 4)
+	look := cadence.NewTicker(shortageEvery / 4)
 	defer look.Stop()
 	var last told
 	for {

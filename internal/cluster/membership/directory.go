@@ -13,13 +13,14 @@ import (
 	"grange/internal/cluster/block"
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/layout"
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
 	"grange/internal/raft/raftgroup"
 )
 
 // refreshEvery is how soon a change of the catalog shows in a directory that was not told of it.
-const refreshEvery = 200 * time.Millisecond
+const refreshEvery = 500 * time.Millisecond
 
 // Links tells how the lines to other nodes are.
 type Links interface {
@@ -110,7 +111,7 @@ func (d *Directory) Again() {
 
 // Run follows the catalog until ctx ends.
 func (d *Directory) Run(ctx context.Context) error {
-	tick := time.NewTicker(refreshEvery)
+	tick := cadence.NewTicker(refreshEvery)
 	defer tick.Stop()
 	for {
 		if err := d.Refresh(); err != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
 	"grange/internal/raft/raftgroup/core"
 )
@@ -69,7 +70,7 @@ func NewDriver(o DriverOptions) *Driver {
 
 // Run drives until ctx ends.
 func (r *Driver) Run(ctx context.Context) error {
-	tick := time.NewTicker(driveEvery)
+	tick := cadence.NewTicker(driveEvery)
 	defer tick.Stop()
 	for {
 		select {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
 	"grange/internal/raft/transport"
 )
@@ -148,7 +149,7 @@ func (m *Monitor) Connected(node id.Node) {
 func (m *Monitor) Run(ctx context.Context) error {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
-	tick := time.NewTicker(tickEvery)
+	tick := cadence.NewTicker(tickEvery)
 	defer tick.Stop()
 	var told Snapshot
 	for {

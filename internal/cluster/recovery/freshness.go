@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
 	"grange/internal/lib/kv"
 	"grange/internal/raft/raftgroup"
@@ -97,7 +98,7 @@ func silence(s core.Status) time.Duration { return time.Duration(s.Silence) * ra
 
 // Run looks for a leader now and then, and notes the end of a run that had one.
 func (u *Freshness) Run(ctx context.Context, groups *raftgroup.Host) error {
-	tick := time.NewTicker(upToDateEvery)
+	tick := cadence.NewTicker(upToDateEvery)
 	defer tick.Stop()
 	for {
 		select {

@@ -14,6 +14,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/membership"
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
 )
 
@@ -75,7 +76,7 @@ func (r *Rollbacks) List() map[id.Group]id.Replica {
 
 // Run asks for new replicas until there are none to replace. Each step may be repeated.
 func (r *Rollbacks) Run(ctx context.Context) error {
-	tick := time.NewTicker(rolledBackEvery)
+	tick := cadence.NewTicker(rolledBackEvery)
 	defer tick.Stop()
 	report := rate.Sometimes{Interval: reportInterval}
 	for {

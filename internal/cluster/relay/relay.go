@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
 	"grange/internal/raft/transport"
 )
@@ -153,7 +154,7 @@ func readRelayed(b []byte) (to id.Node, method string, request []byte, err error
 
 // run looks for ways round lines that are in doubt or down, until ctx ends.
 func (x *routeTable) run(ctx context.Context) error {
-	tick := time.NewTicker(relayEvery)
+	tick := cadence.NewTicker(relayEvery)
 	defer tick.Stop()
 	for {
 		select {

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
 
 	"grange/internal/cluster/catalog"
@@ -42,7 +43,7 @@ func NewProver(o ProverOptions) *Prover { return &Prover{o: o} }
 
 // Run reports to the catalog until ctx ends.
 func (p *Prover) Run(ctx context.Context) error {
-	tick := time.NewTicker(provingEvery)
+	tick := cadence.NewTicker(provingEvery)
 	defer tick.Stop()
 	for {
 		if err := p.look(ctx); err != nil && ctx.Err() == nil {

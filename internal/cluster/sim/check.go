@@ -18,29 +18,31 @@ type checker struct {
 	w   *World
 	err error
 
-	leaders   map[uint64]id.Replica     // by term
-	entries   map[entryID]uint64        // hash of the data of every entry that was ever written
-	committed map[uint64]entryID        // by index: what was applied there
-	data      map[uint64]uint64         // by index: hash of the data that was applied there
-	states    map[uint64]uint64         // by applied index: hash of the replicated state
-	promises  map[id.Replica]uint64     // the highest term in which a replica promised something
-	hard      map[id.Replica]raftpbHard // as it was last written
-	gone      map[id.Replica]*mem.DB    // the last durable state of replicas that are no more
-	confs     []conf                    // the memberships, in the order of the log
-	order     order                     // in which the writes were applied
-	acked     map[uint64]uint64         // by operation: its index
-	floor     uint64                    // the highest index that was acknowledged or read anywhere
-	barriers  int                       // readers that were let in
-	leased    int                       // those of them who found a lease
-	snapshots int
-	resumed   int // transfers that went on where they broke
-	changes   int // of membership
-	joint     int // those with several parts
-	wipes     int // disks lost
-	restores  int // those of them that came back as an old copy
-	lastOp    uint64
-	ops       []operation
-	index     indexHistory
+	leaders    map[uint64]id.Replica     // by term
+	entries    map[entryID]uint64        // hash of the data of every entry that was ever written
+	committed  map[uint64]entryID        // by index: what was applied there
+	data       map[uint64]uint64         // by index: hash of the data that was applied there
+	states     map[uint64]uint64         // by applied index: hash of the replicated state
+	promises   map[id.Replica]uint64     // the highest term in which a replica promised something
+	hard       map[id.Replica]raftpbHard // as it was last written
+	gone       map[id.Replica]*mem.DB    // the last durable state of replicas that are no more
+	confs      []conf                    // the memberships, in the order of the log
+	order      order                     // in which the writes were applied
+	acked      map[uint64]uint64         // by operation: its index
+	floor      uint64                    // the highest index that was acknowledged or read anywhere
+	barriers   int                       // readers that were let in
+	leased     int                       // those of them who found a lease
+	frames     int
+	loudFrames int // those of them with more than pulses
+	snapshots  int
+	resumed    int // transfers that went on where they broke
+	changes    int // of membership
+	joint      int // those with several parts
+	wipes      int // disks lost
+	restores   int // those of them that came back as an old copy
+	lastOp     uint64
+	ops        []operation
+	index      indexHistory
 }
 
 type entryID struct{ index, term uint64 }

@@ -34,5 +34,6 @@
 // of leases are in the core (core.LeaseRule), since nobody else knows these rules.
 //
 // With [Leases] the checks are sharper than histories can be: the highest index that was acknowledged or read anywhere
-// is known, and whoever is let in to read must find it.
+// is known, and whoever is let in to read must find it. Beside nodes with leases there may be machines that
+// are paused together with their clocks and so use barriers, and programs that know no pulses.
 package sim

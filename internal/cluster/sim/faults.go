@@ -32,6 +32,7 @@ type Faults struct {
 	Usurp     float64 // the leader is split off with a part of the others, and the rest is eager to elect somebody
 	Mute      float64 // the leader is not heard for about as long as promises last, and the rest is eager
 	Freeze    float64 // a node stands still, and when it goes on it is cut off from what happened meanwhile
+	Jump      float64 // a clock jumps, and its node notices
 	NoHealing bool    // links that were cut stay cut until the end
 }
 
@@ -103,6 +104,7 @@ func (w *World) fault() {
 		{f.Usurp, w.usurp},
 		{f.Mute, w.mute},
 		{f.Freeze, w.freeze},
+		{f.Jump, w.jumpClock},
 	}
 	total := 0.0
 	for _, k := range kinds {

@@ -17,13 +17,14 @@ type Leases struct {
 	Broken         core.LeaseRule // rules that are switched off
 	ShortElections bool           // elections take half a second or more, less than promises last
 	ClockStops     bool           // breaks the rule that clocks go on while a node stands still
+	Pausable       NodeSet        // machines whose clocks stop with them, and which therefore hold and grant no leases
 }
 
-func (l Leases) rules() core.Leases {
+func (l Leases) rules(n *node) core.Leases {
 	if !l.On {
 		return core.Leases{}
 	}
-	r := core.Leases{Promise: int64(l.Promise), Hold: int64(l.Hold), Serve: true, Broken: l.Broken}
+	r := core.Leases{Promise: int64(l.Promise), Hold: int64(l.Hold), Serve: !l.Pausable.has(n), Broken: l.Broken}
 	if r.Promise == 0 {
 		r.Promise, r.Hold = int64(850*time.Millisecond), int64(600*time.Millisecond)
 	}
@@ -59,7 +60,7 @@ func (n *node) setRate(rate float64) {
 
 // pauseFor lets the node stand still.
 func (n *node) pauseFor(d time.Duration) {
-	if n.w.cfg.Leases.ClockStops {
+	if l := n.w.cfg.Leases; l.ClockStops || l.Pausable.has(n) {
 		n.clock.value, n.clock.at = float64(n.readClock()), n.w.now+d
 	}
 	n.paused = n.w.now + d
@@ -206,7 +207,8 @@ func (w *World) ordered(n *node, m core.Message) {
 // asked follows questions about leases: now and then who has asked stands still until the answer is long there.
 func (w *World) asked(n *node, m core.Message) {
 	round := m.Raft.GetType() == raftpb.MsgHeartbeat && len(m.Raft.GetContext()) > 0
-	if w.cfg.Faults.Freeze > 0 && w.faulty && (round || m.Lease.GetAsk() != 0) && w.chance(0.004) {
+	asks := round || m.Lease.GetAsk() != 0 || m.Pulse != nil
+	if w.cfg.Faults.Freeze > 0 && w.faulty && asks && w.chance(0.004) {
 		w.freezeNode(n)
 	}
 }

@@ -18,6 +18,7 @@ func (w *World) transmit(from, to int, parcels []core.Parcel) {
 		w.check.fail("encode: %v", err)
 		return
 	}
+	w.check.countFrame(parcels)
 	f := w.cfg.Faults
 	if w.faulty && w.chance(f.Loss) {
 		return

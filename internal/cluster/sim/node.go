@@ -46,6 +46,8 @@ type node struct {
 	applied  uint64
 	durable  uint64
 	clock    clock
+	ticks    int
+	pulses   *core.PulseSchedule
 	token    core.Token
 	waiting  map[core.Token]func(core.Done)
 }
@@ -108,12 +110,14 @@ func (n *node) start() {
 	if n.replica == 0 {
 		return
 	}
+	boot := n.w.rng.Uint64()
+	n.pulses = core.NewPulseSchedule(nodeID(n.n), boot)
 	n.guard("start", func() (err error) {
 		n.core, err = core.Load(core.Config{
-			Group: group, Node: nodeID(n.n), Boot: n.w.rng.Uint64(), Reader: n.disk.db,
+			Group: group, Node: nodeID(n.n), Boot: boot, Reader: n.disk.db, PulseTicks: n.pulseTicks(),
 			ElectionTicks: n.w.cfg.Leases.electionTicks(), HeartbeatTicks: 2, RetryTicks: 5,
 			CacheBytes: 1 << 10, TruncateBytes: 512, LogBytesMax: 4 << 10, FollowerLogBytes: 1 << 10, CatchUpLogBytes: 8 << 10,
-			Leases: n.w.cfg.Leases.rules(), Now: n.readClock(), Listed: n.w.listed, Copied: n.copied &&
+			Leases: n.w.cfg.Leases.rules(n), Now: n.readClock(), Listed: n.w.listed, Copied: n.copied &&
 				!n.w.cfg.Broken.CopyUnnoticed,
 		})
 		return err
@@ -238,6 +242,7 @@ func (n *node) tickLater() {
 		n.tickLater()
 		n.core.AppliedDurable(n.durable)
 		n.guard("tick", n.core.Tick)
+		n.tickPulses()
 		n.ready()
 	})
 }
@@ -439,6 +444,7 @@ func (n *node) receive(from int, raw []byte) {
 		}
 		n.guard("step", func() error { return n.core.Step(nodeID(from), p.Message) })
 	}
+	n.pulse(n.pulses.Answer(nodeID(from), parcels))
 	n.ready()
 }
 

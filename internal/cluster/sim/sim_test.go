@@ -25,19 +25,24 @@ type world struct {
 	config func(seed uint64) Config
 }
 
+// Most worlds are as the product is by default. Those without leases are clusters on barriers; those without pulses are
+// clusters of the previous release, and keep the seeds that found bugs alive.
 var worlds = []world{
-	{"one-voter", 900, func(seed uint64) Config { return stormy(seed, 1) }},
-	{"three-voters", 2400, func(seed uint64) Config { return stormy(seed, 3) }},
-	{"five-voters", 800, func(seed uint64) Config { return stormy(seed, 5) }},
-	{"moving-members", 1600, moving},
-	{"leases-three-voters", 2200, func(seed uint64) Config { return leased(seed, 3, 0) }},
-	{"leases-and-learners", 500, func(seed uint64) Config { return leased(seed, 5, 2) }},
-	{"leases-one-voter", 500, func(seed uint64) Config { return leased(seed, 2, 1) }},
-	{"leases-moving-members", 1400, leasedMoving},
+	{"one-voter", 900, func(seed uint64) Config { return pulsing(stormy(seed, 1)) }},
+	{"three-voters", 1400, func(seed uint64) Config { return pulsing(stormy(seed, 3)) }},
+	{"five-voters", 400, func(seed uint64) Config { return pulsing(stormy(seed, 5)) }},
+	{"moving-members", 800, moving},
+	{"leases-three-voters", 600, func(seed uint64) Config { return leased(seed, 3, 0) }},
+	{"leases-moving-members", 600, leasedMoving},
+	{"default-three-voters", 2600, func(seed uint64) Config { return byDefault(leased(seed, 3, 0)) }},
+	{"default-five-voters", 400, func(seed uint64) Config { return byDefault(leased(seed, 5, 0)) }},
+	{"default-and-learners", 500, func(seed uint64) Config { return byDefault(leased(seed, 5, 2)) }},
+	{"default-one-voter", 500, func(seed uint64) Config { return byDefault(leased(seed, 2, 1)) }},
+	{"default-moving-members", 1600, func(seed uint64) Config { return byDefault(leasedMoving(seed)) }},
 	{"index-three-voters", 400, func(seed uint64) Config { return onIndex(stormy(seed, 3)) }},
 	{"index-moving-members", 300, func(seed uint64) Config { return onIndex(moving(seed)) }},
-	{"index-leases-and-learners", 300, func(seed uint64) Config { return onIndex(leased(seed, 5, 2)) }},
-	{"index-leases-moving-members", 200, func(seed uint64) Config { return onIndex(leasedMoving(seed)) }},
+	{"index-default-and-learners", 300, func(seed uint64) Config { return onIndex(byDefault(leased(seed, 5, 2))) }},
+	{"index-default-moving-members", 200, func(seed uint64) Config { return onIndex(byDefault(leasedMoving(seed))) }},
 }
 
 // processes is into how many the seeds of one kind of world are divided.
@@ -228,7 +233,7 @@ func TestSameSeedSameTrace(t *testing.T) {
 	}
 	for _, config := range []Config{
 		stormy(1, 3), stormy(2, 3), moving(3), moving(4), leased(5, 3, 0), leasedMoving(6), onIndex(stormy(7, 3)),
-		onIndex(leasedMoving(8)),
+		onIndex(leasedMoving(8)), byDefault(leased(15, 3, 0)), byDefault(leasedMoving(9)),
 	} {
 		var traces [2]uint64
 		for i := range traces {

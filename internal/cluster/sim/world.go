@@ -13,16 +13,19 @@ import (
 
 // Config says what a world is like. The zero value is a calm world of three nodes.
 type Config struct {
-	Seed    uint64
-	Nodes   int           // first voters; 0 means 3
-	Spares  int           // further nodes; with any, the membership changes all the time
-	Clients int           // 0 means 4
-	Faulty  time.Duration // how long faults happen
-	Healing time.Duration // how long the membership then has to become whole; 0 means 20 s
-	Faults  Faults
-	Broken  Broken
-	Leases  Leases
-	Index   bool // clients work on items and objects of the index, not on registers
+	Seed     uint64
+	Nodes    int           // first voters; 0 means 3
+	Spares   int           // further nodes; with any, the membership changes all the time
+	Clients  int           // 0 means 4
+	Faulty   time.Duration // how long faults happen
+	Healing  time.Duration // how long the membership then has to become whole; 0 means 20 s
+	Faults   Faults
+	Broken   Broken
+	Leases   Leases
+	Pulses   bool    // nodes pulse, so that a group without writes goes quiet
+	OldNodes NodeSet // run a program that knows no pulses
+	Idle     bool    // while faults happen, clients often write nothing for seconds
+	Index    bool    // clients work on items and objects of the index, not on registers
 }
 
 // Broken switches rules off, to see that it is noticed.
@@ -174,6 +177,9 @@ func (w *World) Run() error {
 	w.faulty = w.cfg.Faulty > 0
 	if w.faulty {
 		w.scheduleFault()
+		if w.cfg.Idle {
+			w.idleNowAndThen()
+		}
 	}
 	w.runUntil(w.cfg.Faulty)
 	w.heal()

@@ -15,6 +15,7 @@ import (
 	"github.com/libdns/libdns"
 
 	"grange/internal/dns/dnsprovider/backend"
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/panics"
 )
 
@@ -47,7 +48,7 @@ func (s *Service) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	workers := map[string]zoneWorker{}
-	tick := time.NewTicker(pollInterval)
+	tick := cadence.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
 		zones := s.zonesToWrite()
@@ -88,7 +89,7 @@ func (s *Service) startWorker(ctx context.Context, running *sync.WaitGroup, z *s
 	ctx, stop := context.WithCancel(ctx)
 	running.Go(func() {
 		var schedule syncSchedule
-		tick := time.NewTicker(pollInterval)
+		tick := cadence.NewTicker(pollInterval)
 		defer tick.Stop()
 		for {
 			panics.Run("DNS provider", func() { s.poll(ctx, z, &schedule) })

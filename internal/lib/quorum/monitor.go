@@ -16,7 +16,7 @@ import (
 const (
 	// SampleInterval is the time between two calls of Monitor.Observe. Time is counted in samples, so that a process
 	// that was paused or starved does not blame the others for it.
-	SampleInterval = 200 * time.Millisecond
+	SampleInterval = 500 * time.Millisecond
 	// UnreachableFor is how long too few voters must have been reachable, without a break.
 	UnreachableFor = 5 * time.Second
 	// LeaderSilentFor is how long no leader must have been heard.

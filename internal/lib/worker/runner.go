@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/panics"
 )
 
@@ -159,6 +160,8 @@ func (r *runner) succeeded(p Progress, took time.Duration) (recovered bool) {
 		state, rest = Idle, r.spec.Interval
 		if p.Rest > 0 {
 			rest = p.Rest
+		} else if rest < time.Minute { // frequent looks share their wake-ups
+			rest = cadence.Round(rest)
 		}
 	}
 	if p.Idle || p.Done < r.mu.base.done {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"grange/internal/identity/people"
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/panics"
 	"grange/internal/mail/mta/mtasts"
 )
@@ -20,7 +21,9 @@ const (
 // Run sends what is queued, writes traces and does the chores, until ctx ends. It only waits while there is no domain.
 func (m *MTA) Run(ctx context.Context) {
 	var running sync.WaitGroup
-	for started, tick := false, time.Tick(flushEvery); ; {
+	tick := cadence.NewTicker(flushEvery)
+	defer tick.Stop()
+	for started := false; ; {
 		if started {
 			m.warn(ctx, "traces", m.guardedFlush(ctx))
 		} else if m.isSetUp() {
@@ -29,7 +32,7 @@ func (m *MTA) Run(ctx context.Context) {
 			running.Go(func() { m.keepHouse(ctx) })
 		}
 		select {
-		case <-tick:
+		case <-tick.C:
 		case <-ctx.Done():
 			if running.Wait(); started {
 				last, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)

@@ -79,6 +79,7 @@ type replica struct {
 
 	// Owned by the loop.
 	dirty   bool
+	idle    bool // see core.Group.Idle
 	leader  id.Replica
 	term    uint64
 	heir    heir     // while the host stops
@@ -156,6 +157,7 @@ func (h *Host) load(g id.Group, machine StateMachine) (*replica, error) {
 	cfg := h.opt.Core
 	cfg.Group, cfg.Node, cfg.Boot, cfg.Reader = g, h.opt.Node, h.boot, h.opt.Store
 	cfg.Leases, cfg.Now = h.leases(), core.Instant(h.opt.ReadClocks().Boot)
+	cfg.PulseTicks = h.opt.pulseTicks()
 	cfg.Logger = raftLogger{h.opt.Logger.With(slog.Any("group", g))}
 	if h.opt.Router != nil {
 		cfg.Listed = func() []id.Node { return h.opt.Router.Replicas(g) }

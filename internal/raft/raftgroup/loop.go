@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
 	"grange/internal/raft/raftgroup/core"
 	"grange/internal/raft/raftgroup/leaseclock"
@@ -16,7 +17,6 @@ import (
 )
 
 const (
-	diskStallTicks = 20
 	handOverMax    = 2 * time.Second // how long a stop waits for others to take the leadership
 	frameBytesSoft = 4 << 20         // a frame is closed when it is so large
 )
@@ -86,6 +86,10 @@ type loop struct {
 	failure  error
 	transfers
 
+	ticks    tickTimer
+	pulses   *core.PulseSchedule
+	pulseDue bool
+
 	clock core.Clock   // read at each tick
 	now   core.Instant // read after the inputs that are being handled were there
 
@@ -109,6 +113,7 @@ func newLoop(h *Host) *loop {
 	return &loop{
 		h: h, groups: map[id.Group]*replica{}, waiters: map[core.Token]*waiter{},
 		outgoing: map[destination][]core.Parcel{}, arrivals: map[*core.Image]*arrival{},
+		pulses: core.NewPulseSchedule(h.opt.Node, h.boot),
 	}
 }
 
@@ -157,28 +162,35 @@ func (l *loop) finish() {
 func (l *loop) run(ctx context.Context) {
 	l.clock = l.h.opt.Clock()
 	l.lastReading = l.h.opt.ReadClocks()
-	ticker := time.NewTicker(l.h.opt.Tick)
-	defer ticker.Stop()
+	l.ticks = tickTimer{timer: time.NewTimer(l.h.opt.Tick), last: cadence.Tick(l.h.opt.Tick)}
+	defer l.ticks.timer.Stop()
 	var events []event
 	var deadline <-chan time.Time
 	done := ctx.Done()
 	for l.failure == nil {
+		l.setTimer()
+		var first frame
 		select {
 		case <-l.h.inbox.wake:
-		case f := <-l.h.frames:
-			l.receive(f)
-		case <-ticker.C:
-			l.tick()
+		case first = <-l.h.frames:
+		case <-l.ticks.timer.C:
+			l.ticks.next = 0
 		case <-done:
 			done, deadline = nil, time.After(handOverMax)
 		case <-deadline:
 			return
 		}
+		l.tickDue()
+		l.receive(first)
 		l.receiveWaiting()
 		events, _ = l.h.inbox.take(events)
 		l.readClock()
 		for i := range events {
 			l.handle(&events[i])
+		}
+		if l.pulseDue {
+			l.pulseDue = false
+			l.pulse(l.pulses.Due())
 		}
 		if done == nil && !l.handOver() {
 			return
@@ -196,26 +208,6 @@ func (l *loop) receiveWaiting() {
 		default:
 			return
 		}
-	}
-}
-
-// tick moves the time of all groups. After a stall the ticker has dropped ticks: they are not made up for.
-func (l *loop) tick() {
-	l.clock = l.h.opt.Clock()
-	l.readClock()
-	stalled := false
-	if since := l.h.appendSince.Load(); since != 0 {
-		pending := time.Since(l.h.made) - time.Duration(since)
-		if stalled = pending > diskStallTicks*l.h.opt.Tick; stalled {
-			l.h.opt.Events.DiskStall(pending)
-		}
-	}
-	for _, r := range l.order {
-		l.guard(r, func() error {
-			r.core.AppliedDurable(r.durable.Load())
-			r.core.DiskStalled(stalled)
-			return r.core.Tick()
-		})
 	}
 }
 
@@ -398,6 +390,9 @@ func (l *loop) unreachable(n id.Node) {
 
 // receive feeds what another node sent.
 func (l *loop) receive(f frame) {
+	if len(f.parcels) == 0 {
+		return
+	}
 	l.readClock()
 	for _, p := range f.parcels {
 		r := l.groups[p.Group]
@@ -420,6 +415,7 @@ func (l *loop) receive(f frame) {
 			return err
 		})
 	}
+	l.pulse(l.pulses.Answer(f.from, f.parcels))
 }
 
 // carryOut does what the groups want done.
@@ -441,6 +437,7 @@ func (l *loop) carryOut() {
 
 func (l *loop) effects(r *replica, out core.Effects) {
 	r.soleReader.Store(r.core.SoleReader())
+	r.idle = r.core.Idle()
 	r.leased.Store(r.core.Leased())
 	r.filled.Store(r.core.Filled())
 	r.left.Store(r.core.Left())

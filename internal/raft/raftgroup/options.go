@@ -57,7 +57,7 @@ type Options struct {
 	// PauseRisk and ReadClocks describe the machine; nil means the functions of package leaseclock.
 	PauseRisk  func() string
 	ReadClocks func() leaseclock.Reading
-	// Core tunes each group. Its Group, Node, Boot, Reader, Logger, Leases and Now are set by the host.
+	// Core tunes each group. Its Group, Node, Boot, Reader, Logger, Leases, Now and PulseTicks are set by the host.
 	Core core.Config
 }
 

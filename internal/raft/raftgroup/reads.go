@@ -1,6 +1,7 @@
 package raftgroup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -75,13 +76,14 @@ func (o Options) chooseReads() ReadStatus {
 	}
 }
 
+// leaseTicks is the election timeout that leases are fitted to.
+func (o Options) leaseTicks() int {
+	return min(cmp.Or(o.Core.ElectionTicks, maxLeaseTicks), maxLeaseTicks)
+}
+
 // leases are the times of leases, alike in all modes: everybody must keep the promises on which others rely.
 func (h *Host) leases() core.Leases {
-	ticks := h.opt.Core.ElectionTicks
-	if ticks == 0 || ticks > maxLeaseTicks {
-		ticks = maxLeaseTicks
-	}
-	unit := int64(h.opt.Tick) * int64(ticks) / 100
+	unit := int64(h.opt.Tick) * int64(h.opt.leaseTicks()) / 100
 	return core.Leases{Promise: promisePercent * unit, Hold: holdPercent * unit, Serve: h.reads.Leases}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/panics"
 	"grange/internal/netx/route"
 )
@@ -26,7 +27,7 @@ const (
 
 // Run asks the programs of this node's zone how they are, until ctx ends.
 func (p *Proxy) Run(ctx context.Context) error {
-	tick := time.NewTicker(askSickEvery)
+	tick := cadence.NewTicker(askSickEvery)
 	defer tick.Stop()
 	for {
 		p.askAll(ctx, func(b *backend, s State) bool {

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"grange/internal/cluster/block"
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
 )
 
@@ -109,7 +110,7 @@ func (s *Store) leave() {
 // Run makes deletes and the indexes durable from time to time, until ctx ends. Without it they become durable with the
 // next Put, with a full segment, and at Close. It writes nothing while nothing changes.
 func (s *Store) Run(ctx context.Context) error {
-	tick := time.NewTicker(syncEvery)
+	tick := cadence.NewTicker(syncEvery)
 	defer tick.Stop()
 	for n := 1; ; n++ {
 		select {

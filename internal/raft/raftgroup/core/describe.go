@@ -19,6 +19,8 @@ func (m Message) String() string {
 		return head + "Forward" + describeEntries(m.Forward)
 	case m.Lease != nil:
 		return head + describeLease(m.Lease)
+	case m.Pulse != nil:
+		return fmt.Sprintf("%sPulse %+v", head, *m.Pulse)
 	case m.Introduction != nil:
 		i := m.Introduction
 		return fmt.Sprintf("%sIntroduction starts=%d term=%d last=%d", head, i.GetStarts(), i.GetTerm(), i.GetLast())

@@ -54,6 +54,20 @@
 // between the two do no harm. A replica that does not serve leases keeps promises and waits for stable indices, so that
 // both kinds can live in one group; the messages of a leader that does not serve say so.
 //
+// # Pulses
+//
+// Every Config.PulseTicks the driver has all groups of a node send a [Pulse], and the pulses for one node travel in one
+// frame. In a group without writes they are all that is sent.
+//
+//   - A leader's pulse is a heartbeat without a commit index: the follower promises, and its election timer restarts.
+//     Timers never stop, so a quiet group fails over as fast as a busy one.
+//   - A follower's pulse echoes the leader's last one, and says how far the log is applied. Echoes of a majority renew
+//     the leader's lease, from the sending of the oldest pulse among them.
+//   - A follower's pulse can ask for a lease. The leader's next one grants what was left of its own lease when the
+//     request arrived, by the same rules as any grant.
+//   - A leader drops raft's heartbeats to a member that has applied the whole log and has echoed lately. So nobody
+//     has to be woken: a write, a late echo or a program that knows no pulses brings the heartbeats back by itself.
+//
 // # Leaving
 //
 // A replica whose removal is applied answers no more commands and reads, but goes on voting and storing entries: a

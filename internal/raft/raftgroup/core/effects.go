@@ -30,7 +30,7 @@ type Effects struct {
 	RolledBack string
 }
 
-// Message is what one replica tells another. Exactly one of Raft, Forward, Refused, Lease, Leave,
+// Message is what one replica tells another. Exactly one of Raft, Forward, Refused, Lease, Pulse, Leave,
 // Introduction and Verdict is set.
 type Message struct {
 	From, To id.Replica
@@ -39,6 +39,7 @@ type Message struct {
 	Forward  []*raftpb.Entry // entries to append, for the leader
 	Refused  bool            // answers a Forward that found no leader
 	Lease    *grouppb.Lease
+	Pulse    *Pulse
 	Leave    *grouppb.Leave
 
 	Introduction *grouppb.Introduction
@@ -193,6 +194,7 @@ func (g *Group) route(m *raftpb.Message) {
 	case isCampaign(m) && (g.stall.on || g.past.rolledBack() || g.promisedAgainst(m)):
 		// Nobody shall vote for a replica that cannot write, that has forgotten something, or that is bound to a leader.
 	case g.past.rolledBack() && id.Replica(m.GetTo()) != g.past.onlyOther:
+	case g.replacedByPulse(m):
 	default:
 		g.send(Message{To: id.Replica(m.GetTo()), Raft: m})
 	}

@@ -11,12 +11,17 @@ import (
 // askLease asks the leader for a lease.
 func (g *Group) askLease() {
 	l := &g.lease
-	if !g.usesLeases() || g.lead == localReplica || g.place.index == 0 || g.leaving.left {
+	if !g.wantsLease() {
 		return
 	}
 	l.asks++
 	l.asked = remember(l.asked, leaseRound{l.asks, g.term, l.now})
 	g.send(Message{To: g.lead, Lease: &grouppb.Lease{Term: g.term, Ask: l.asks}})
+}
+
+// wantsLease tells whether this follower asks its leader for leases.
+func (g *Group) wantsLease() bool {
+	return g.usesLeases() && g.lead != localReplica && g.place.index != 0 && !g.leaving.left
 }
 
 // stepLease takes what another replica says about leases.
@@ -39,19 +44,29 @@ func (g *Group) stepLease(from id.Replica, m *grouppb.Lease) {
 // grant gives a replica what is left of our own lease.
 func (g *Group) grant(to id.Replica, ask uint64) {
 	l := &g.lease
-	if !g.leads() || l.transfer != 0 || g.changesMembers() || !g.keepsUp(to) {
+	if !g.mayGrant(to) {
 		return
 	}
 	hold := int64(l.expiry - l.now)
 	if !g.cfg.Leases.keeps(GrantWhatIsLeft) {
 		hold = g.cfg.Leases.Hold
 	}
-	// The other clock may be slower.
-	until := l.now + Instant(hold/1000*g.cfg.Leases.Promise/(g.cfg.Leases.Hold/1000)) + 10_000
-	l.granted[to] = max(l.granted[to], until)
+	g.noteGrant(to, l.now, hold)
 	g.send(Message{To: to, Lease: &grouppb.Lease{
 		Term: g.term, Grant: ask, Hold: uint64(hold), Stable: g.gate.stable,
 	}})
+}
+
+// mayGrant tells whether a replica may be given a lease now.
+func (g *Group) mayGrant(to id.Replica) bool {
+	return g.leads() && g.lease.transfer == 0 && !g.changesMembers() && g.keepsUp(to)
+}
+
+// noteGrant notes until when a lease of hold nanoseconds may run that was asked for before the given time. The holder's
+// clock may be slower.
+func (g *Group) noteGrant(to id.Replica, asked Instant, hold int64) {
+	until := asked + Instant(hold/1000*g.cfg.Leases.Promise/(g.cfg.Leases.Hold/1000)) + 10_000
+	g.lease.granted[to] = max(g.lease.granted[to], until)
 }
 
 // changesMembers tells whether a change of membership is coming, or is in the log and not finished.
@@ -73,15 +88,21 @@ func (g *Group) keepsUp(r id.Replica) (ok bool) {
 
 // hold takes a grant.
 func (g *Group) hold(m *grouppb.Lease) {
+	if ask, ok := find(&g.lease.asked, m.GetGrant()); ok {
+		g.holdLease(ask, m.GetHold(), m.GetStable())
+	}
+}
+
+// holdLease takes a lease of hold nanoseconds that answers a request.
+func (g *Group) holdLease(ask leaseRound, hold, stable uint64) {
 	l := &g.lease
-	ask, ok := find(&l.asked, m.GetGrant())
-	if !ok || ask.term != g.term || m.GetHold() > uint64(g.cfg.Leases.Hold) {
+	if ask.term != g.term || hold > uint64(g.cfg.Leases.Hold) {
 		return
 	}
 	if !g.cfg.Leases.keeps(LeaseFromAsking) {
 		ask.at = l.now
 	}
-	b := heldLease{leader: g.lead, term: g.term, expiry: ask.at + Instant(m.GetHold()), stable: m.GetStable()}
+	b := heldLease{leader: g.lead, term: g.term, expiry: ask.at + Instant(hold), stable: stable}
 	if !g.cfg.Leases.keeps(LogReachesGrant) {
 		b.stable = 0
 	}

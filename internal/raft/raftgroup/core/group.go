@@ -26,6 +26,7 @@ type Config struct {
 
 	ElectionTicks  int // an election starts after so many silent ticks, up to twice as many; default 20
 	HeartbeatTicks int // default 3
+	PulseTicks     int // how often the driver calls Pulse; 0: the replica knows no pulses
 	RetryTicks     int // a forwarded request that was not answered is sent again after so many; default 5
 
 	CacheBytes    int64 // newest log entries kept in memory; default 1 MiB
@@ -149,6 +150,7 @@ type Group struct {
 	succession succession
 	lease      lease
 	gate       gate
+	pulses     pulseState
 
 	changedAt uint64                // the last change of membership is not behind this index
 	appliedBy map[id.Replica]uint64 // seen by the leader: how far each replica has applied the log, on stable storage

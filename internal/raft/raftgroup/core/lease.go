@@ -47,6 +47,9 @@ const (
 	VotesWait           // a replica neither gives nor asks for votes while its promise lasts
 	NoneGrantedInChange // no lease is granted while a change of membership is in the log
 	StableCountsHolders // an index is stable only when all who may hold a lease have it
+	PulsePromises       // who echoes a leader's pulse has promised as for a heartbeat
+	LeaseFromPulsing    // a leader's lease counts from the sending of the pulse, not from the echo
+	PulsesNeedQuorum    // echoes renew a leader's lease only when they come from a majority
 )
 
 func (l Leases) keeps(rule LeaseRule) bool { return l.Broken&rule == 0 }
@@ -103,6 +106,7 @@ func (g *Group) startLeases() {
 	if l.Promise > 0 && l.keeps(PromiseAtStart) {
 		g.promise(g.lease.now) // who was heard before is forgotten
 	}
+	g.pulses.followers = map[id.Replica]*followerPulses{}
 	g.gate.stable = g.place.index
 	g.gate.open = l.Promise == 0
 }
@@ -139,7 +143,6 @@ func (g *Group) leads() bool {
 // quorum got a heartbeat which was sent after the round was begun.
 func (g *Group) renewLease() {
 	l := &g.lease
-	l.lately = [2]uint64{g.commit, l.lately[0]}
 	if !g.usesLeases() || !g.isLeader || l.without == g.term || !g.ownTermApplied() {
 		return
 	}
@@ -181,17 +184,23 @@ func (g *Group) leaseConfirmed(state raft.ReadState) bool {
 	if !g.cfg.Leases.keeps(LeaseFromSending) {
 		r.at = l.now
 	}
-	l.expiry = max(l.expiry, r.at+Instant(g.cfg.Leases.Hold))
-	if g.cfg.Leases.keeps(LeaderPromises) {
-		g.promise(r.at)
-	}
+	g.extendLease(r.at)
 	return true
+}
+
+// extendLease renews the leader's lease, because a quorum has heard of it after the given time.
+func (g *Group) extendLease(at Instant) {
+	g.lease.expiry = max(g.lease.expiry, at+Instant(g.cfg.Leases.Hold))
+	if g.cfg.Leases.keeps(LeaderPromises) {
+		g.promise(at)
+	}
 }
 
 // leasesEnd forgets the leases of a term. Those that were granted end by themselves, before anybody is elected.
 func (g *Group) leasesEnd() {
 	l := &g.lease
-	l.expiry, l.rounds, l.asked, l.held, l.transfer = 0, nil, nil, heldLease{}, 0
+	g.dropLeases()
+	l.transfer = 0
 	l.changing, l.changeComing = false, 0
 	clear(l.granted)
 	l.elected, l.lately = g.commit, [2]uint64{g.commit, g.commit}
@@ -215,7 +224,7 @@ func (g *Group) ClockJumped(now Instant) {
 // SuspendLeases says whether this replica must do without leases for now. It then neither holds nor grants any, but as
 // a leader still waits for the holders of those that it has granted.
 func (g *Group) SuspendLeases(suspended bool) {
-	if suspended {
+	if suspended && !g.lease.suspended {
 		g.dropLeases()
 	}
 	g.lease.suspended = suspended
@@ -228,6 +237,8 @@ func (g *Group) usesLeases() bool { return g.cfg.Leases.Serve && !g.lease.suspen
 func (g *Group) dropLeases() {
 	l := &g.lease
 	l.expiry, l.rounds, l.asked, l.held = 0, nil, nil, heldLease{}
+	g.pulses.asked = nil
+	clear(g.pulses.followers)
 }
 
 // tickLeases moves what hangs on time.
@@ -236,9 +247,14 @@ func (g *Group) tickLeases() {
 		return
 	}
 	if g.isLeader {
+		g.lease.lately = [2]uint64{g.commit, g.lease.lately[0]}
+	}
+	switch {
+	case g.isQuiet(): // pulses renew the leases
+	case g.isLeader:
 		g.renewLease()
 		g.gate.told = 0 // what was announced may be lost: say it again
-	} else {
+	default:
 		g.askLease()
 	}
 }

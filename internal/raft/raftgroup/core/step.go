@@ -47,6 +47,8 @@ func (g *Group) Step(from id.Node, m Message) error {
 	case m.Lease != nil:
 		g.stepLease(m.From, m.Lease)
 		return nil
+	case m.Pulse != nil:
+		return g.stepPulse(m.From, m.Pulse)
 	case m.Forward != nil:
 		return g.forwarded(m)
 	case m.Raft == nil || id.Replica(m.Raft.GetFrom()) != m.From || id.Replica(m.Raft.GetTo()) != m.To:

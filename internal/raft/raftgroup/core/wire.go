@@ -26,6 +26,10 @@ var ErrBadFrame = errors.New("raftgroup: bad frame")
 func EncodeFrame(parcels []Parcel) ([]byte, error) {
 	f := &grouppb.Frame{Version: recordVersion}
 	for _, p := range parcels {
+		if p.Message.Pulse != nil {
+			f.Pulses = packPulse(f.Pulses, p)
+			continue
+		}
 		if isHeartbeat(p.Message.Raft) {
 			f.Heartbeats = append(f.Heartbeats, heartbeat(p))
 			continue
@@ -88,7 +92,7 @@ func encodeMessage(p Parcel) (*grouppb.Message, error) {
 	return out, nil
 }
 
-// DecodeFrame reads what EncodeFrame made, heartbeats first.
+// DecodeFrame reads what EncodeFrame made, heartbeats first and pulses last.
 func DecodeFrame(raw []byte) ([]Parcel, error) {
 	var f grouppb.Frame
 	if err := proto.Unmarshal(raw, &f); err != nil {
@@ -107,6 +111,12 @@ func DecodeFrame(raw []byte) ([]Parcel, error) {
 			return nil, err
 		}
 		out = append(out, p)
+	}
+	for _, ps := range f.GetPulses() {
+		var err error
+		if out, err = unpackPulses(out, ps); err != nil {
+			return nil, err
+		}
 	}
 	return out, nil
 }

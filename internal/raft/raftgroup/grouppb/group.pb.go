@@ -1038,10 +1038,12 @@ func (x *Verdict) GetMembers() []*Member {
 
 // Frame is what one node sends another in one piece.
 type Frame struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Version       uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
-	Heartbeats    []*Heartbeat           `protobuf:"bytes,2,rep,name=heartbeats,proto3" json:"heartbeats,omitempty"`
-	Messages      []*Message             `protobuf:"bytes,3,rep,name=messages,proto3" json:"messages,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Version    uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
+	Heartbeats []*Heartbeat           `protobuf:"bytes,2,rep,name=heartbeats,proto3" json:"heartbeats,omitempty"`
+	Messages   []*Message             `protobuf:"bytes,3,rep,name=messages,proto3" json:"messages,omitempty"`
+	// Programs that know no pulses skip them. Since they then echo none, they keep getting heartbeats.
+	Pulses        []*Pulses `protobuf:"bytes,4,rep,name=pulses,proto3" json:"pulses,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1097,6 +1099,77 @@ func (x *Frame) GetMessages() []*Message {
 	return nil
 }
 
+func (x *Frame) GetPulses() []*Pulses {
+	if x != nil {
+		return x.Pulses
+	}
+	return nil
+}
+
+// Pulses are those of several groups with the same numbers: see package core, "Pulses".
+type Pulses struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Number uint64                 `protobuf:"fixed64,1,opt,name=number,proto3" json:"number,omitempty"`
+	Echo   uint64                 `protobuf:"fixed64,2,opt,name=echo,proto3" json:"echo,omitempty"`
+	// Six values for each group: group, from, to, term, lease, index. From a leader, lease is one more than twice the
+	// milliseconds that it grants, and index the stable index of the grant. From a follower, lease is 2 when it asks for
+	// one and 0 otherwise, and index is how far it has applied the log, on stable storage.
+	Groups        []uint64 `protobuf:"varint,3,rep,packed,name=groups,proto3" json:"groups,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Pulses) Reset() {
+	*x = Pulses{}
+	mi := &file_group_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Pulses) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Pulses) ProtoMessage() {}
+
+func (x *Pulses) ProtoReflect() protoreflect.Message {
+	mi := &file_group_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Pulses.ProtoReflect.Descriptor instead.
+func (*Pulses) Descriptor() ([]byte, []int) {
+	return file_group_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *Pulses) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *Pulses) GetEcho() uint64 {
+	if x != nil {
+		return x.Echo
+	}
+	return 0
+}
+
+func (x *Pulses) GetGroups() []uint64 {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
 // Heartbeat is raft's MsgHeartbeat, or MsgHeartbeatResp when response is set, in a compact form.
 type Heartbeat struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -1119,7 +1192,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_group_proto_msgTypes[15]
+	mi := &file_group_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1131,7 +1204,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_group_proto_msgTypes[15]
+	mi := &file_group_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1144,7 +1217,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_group_proto_rawDescGZIP(), []int{15}
+	return file_group_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Heartbeat) GetGroup() uint32 {
@@ -1248,7 +1321,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_group_proto_msgTypes[16]
+	mi := &file_group_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1260,7 +1333,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_group_proto_msgTypes[16]
+	mi := &file_group_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1273,7 +1346,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_group_proto_rawDescGZIP(), []int{16}
+	return file_group_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Message) GetGroup() uint32 {
@@ -1440,7 +1513,7 @@ type Leave struct {
 
 func (x *Leave) Reset() {
 	*x = Leave{}
-	mi := &file_group_proto_msgTypes[17]
+	mi := &file_group_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1452,7 +1525,7 @@ func (x *Leave) String() string {
 func (*Leave) ProtoMessage() {}
 
 func (x *Leave) ProtoReflect() protoreflect.Message {
-	mi := &file_group_proto_msgTypes[17]
+	mi := &file_group_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1465,7 +1538,7 @@ func (x *Leave) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leave.ProtoReflect.Descriptor instead.
 func (*Leave) Descriptor() ([]byte, []int) {
-	return file_group_proto_rawDescGZIP(), []int{17}
+	return file_group_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Leave) GetRemovedAt() uint64 {
@@ -1499,7 +1572,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_group_proto_msgTypes[18]
+	mi := &file_group_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1511,7 +1584,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_group_proto_msgTypes[18]
+	mi := &file_group_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1524,7 +1597,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_group_proto_rawDescGZIP(), []int{18}
+	return file_group_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Lease) GetTerm() uint64 {
@@ -1572,7 +1645,7 @@ type Forward struct {
 
 func (x *Forward) Reset() {
 	*x = Forward{}
-	mi := &file_group_proto_msgTypes[19]
+	mi := &file_group_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1584,7 +1657,7 @@ func (x *Forward) String() string {
 func (*Forward) ProtoMessage() {}
 
 func (x *Forward) ProtoReflect() protoreflect.Message {
-	mi := &file_group_proto_msgTypes[19]
+	mi := &file_group_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1597,7 +1670,7 @@ func (x *Forward) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forward.ProtoReflect.Descriptor instead.
 func (*Forward) Descriptor() ([]byte, []int) {
-	return file_group_proto_rawDescGZIP(), []int{19}
+	return file_group_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Forward) GetProposals() []*Proposal {
@@ -1619,7 +1692,7 @@ type Proposal struct {
 
 func (x *Proposal) Reset() {
 	*x = Proposal{}
-	mi := &file_group_proto_msgTypes[20]
+	mi := &file_group_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1631,7 +1704,7 @@ func (x *Proposal) String() string {
 func (*Proposal) ProtoMessage() {}
 
 func (x *Proposal) ProtoReflect() protoreflect.Message {
-	mi := &file_group_proto_msgTypes[20]
+	mi := &file_group_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1644,7 +1717,7 @@ func (x *Proposal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Proposal.ProtoReflect.Descriptor instead.
 func (*Proposal) Descriptor() ([]byte, []int) {
-	return file_group_proto_rawDescGZIP(), []int{20}
+	return file_group_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Proposal) GetType() uint32 {
@@ -1670,7 +1743,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_group_proto_msgTypes[21]
+	mi := &file_group_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1682,7 +1755,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_group_proto_msgTypes[21]
+	mi := &file_group_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1695,7 +1768,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_group_proto_rawDescGZIP(), []int{21}
+	return file_group_proto_rawDescGZIP(), []int{22}
 }
 
 // ProposeRequest asks a replica's node to apply a command under a name that the asker keeps over its attempts at
@@ -1714,7 +1787,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_group_proto_msgTypes[22]
+	mi := &file_group_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1726,7 +1799,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_group_proto_msgTypes[22]
+	mi := &file_group_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1739,7 +1812,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_group_proto_rawDescGZIP(), []int{22}
+	return file_group_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ProposeRequest) GetVersion() uint32 {
@@ -1795,7 +1868,7 @@ type ProposeAnswer struct {
 
 func (x *ProposeAnswer) Reset() {
 	*x = ProposeAnswer{}
-	mi := &file_group_proto_msgTypes[23]
+	mi := &file_group_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1807,7 +1880,7 @@ func (x *ProposeAnswer) String() string {
 func (*ProposeAnswer) ProtoMessage() {}
 
 func (x *ProposeAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_group_proto_msgTypes[23]
+	mi := &file_group_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1820,7 +1893,7 @@ func (x *ProposeAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeAnswer.ProtoReflect.Descriptor instead.
 func (*ProposeAnswer) Descriptor() ([]byte, []int) {
-	return file_group_proto_rawDescGZIP(), []int{23}
+	return file_group_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ProposeAnswer) GetVersion() uint32 {
@@ -1851,7 +1924,7 @@ type SessionRequest struct {
 
 func (x *SessionRequest) Reset() {
 	*x = SessionRequest{}
-	mi := &file_group_proto_msgTypes[24]
+	mi := &file_group_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1863,7 +1936,7 @@ func (x *SessionRequest) String() string {
 func (*SessionRequest) ProtoMessage() {}
 
 func (x *SessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_group_proto_msgTypes[24]
+	mi := &file_group_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1876,7 +1949,7 @@ func (x *SessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionRequest.ProtoReflect.Descriptor instead.
 func (*SessionRequest) Descriptor() ([]byte, []int) {
-	return file_group_proto_rawDescGZIP(), []int{24}
+	return file_group_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SessionRequest) GetVersion() uint32 {
@@ -1918,7 +1991,7 @@ type SessionAnswer struct {
 
 func (x *SessionAnswer) Reset() {
 	*x = SessionAnswer{}
-	mi := &file_group_proto_msgTypes[25]
+	mi := &file_group_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1930,7 +2003,7 @@ func (x *SessionAnswer) String() string {
 func (*SessionAnswer) ProtoMessage() {}
 
 func (x *SessionAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_group_proto_msgTypes[25]
+	mi := &file_group_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1943,7 +2016,7 @@ func (x *SessionAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionAnswer.ProtoReflect.Descriptor instead.
 func (*SessionAnswer) Descriptor() ([]byte, []int) {
-	return file_group_proto_rawDescGZIP(), []int{25}
+	return file_group_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SessionAnswer) GetVersion() uint32 {
@@ -2044,13 +2117,18 @@ const file_group_proto_rawDesc = "" +
 	"only_other\x18\x04 \x01(\bR\tonlyOther\x12\x18\n" +
 	"\aapplied\x18\x05 \x01(\x04R\aapplied\x12\x16\n" +
 	"\x06voters\x18\x06 \x03(\x04R\x06voters\x12.\n" +
-	"\amembers\x18\a \x03(\v2\x14.grange.group.MemberR\amembers\"\x8d\x01\n" +
+	"\amembers\x18\a \x03(\v2\x14.grange.group.MemberR\amembers\"\xbb\x01\n" +
 	"\x05Frame\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x127\n" +
 	"\n" +
 	"heartbeats\x18\x02 \x03(\v2\x17.grange.group.HeartbeatR\n" +
 	"heartbeats\x121\n" +
-	"\bmessages\x18\x03 \x03(\v2\x15.grange.group.MessageR\bmessages\"\xf1\x01\n" +
+	"\bmessages\x18\x03 \x03(\v2\x15.grange.group.MessageR\bmessages\x12,\n" +
+	"\x06pulses\x18\x04 \x03(\v2\x14.grange.group.PulsesR\x06pulses\"L\n" +
+	"\x06Pulses\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x06R\x06number\x12\x12\n" +
+	"\x04echo\x18\x02 \x01(\x06R\x04echo\x12\x16\n" +
+	"\x06groups\x18\x03 \x03(\x04R\x06groups\"\xf1\x01\n" +
 	"\tHeartbeat\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\rR\x05group\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x0e\n" +
@@ -2127,7 +2205,7 @@ func file_group_proto_rawDescGZIP() []byte {
 	return file_group_proto_rawDescData
 }
 
-var file_group_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_group_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_group_proto_goTypes = []any{
 	(*Envelope)(nil),       // 0: grange.group.Envelope
 	(*OpenSession)(nil),    // 1: grange.group.OpenSession
@@ -2144,17 +2222,18 @@ var file_group_proto_goTypes = []any{
 	(*Introduction)(nil),   // 12: grange.group.Introduction
 	(*Verdict)(nil),        // 13: grange.group.Verdict
 	(*Frame)(nil),          // 14: grange.group.Frame
-	(*Heartbeat)(nil),      // 15: grange.group.Heartbeat
-	(*Message)(nil),        // 16: grange.group.Message
-	(*Leave)(nil),          // 17: grange.group.Leave
-	(*Lease)(nil),          // 18: grange.group.Lease
-	(*Forward)(nil),        // 19: grange.group.Forward
-	(*Proposal)(nil),       // 20: grange.group.Proposal
-	(*Refused)(nil),        // 21: grange.group.Refused
-	(*ProposeRequest)(nil), // 22: grange.group.ProposeRequest
-	(*ProposeAnswer)(nil),  // 23: grange.group.ProposeAnswer
-	(*SessionRequest)(nil), // 24: grange.group.SessionRequest
-	(*SessionAnswer)(nil),  // 25: grange.group.SessionAnswer
+	(*Pulses)(nil),         // 15: grange.group.Pulses
+	(*Heartbeat)(nil),      // 16: grange.group.Heartbeat
+	(*Message)(nil),        // 17: grange.group.Message
+	(*Leave)(nil),          // 18: grange.group.Leave
+	(*Lease)(nil),          // 19: grange.group.Lease
+	(*Forward)(nil),        // 20: grange.group.Forward
+	(*Proposal)(nil),       // 21: grange.group.Proposal
+	(*Refused)(nil),        // 22: grange.group.Refused
+	(*ProposeRequest)(nil), // 23: grange.group.ProposeRequest
+	(*ProposeAnswer)(nil),  // 24: grange.group.ProposeAnswer
+	(*SessionRequest)(nil), // 25: grange.group.SessionRequest
+	(*SessionAnswer)(nil),  // 26: grange.group.SessionAnswer
 }
 var file_group_proto_depIdxs = []int32{
 	1,  // 0: grange.group.Envelope.open:type_name -> grange.group.OpenSession
@@ -2162,20 +2241,21 @@ var file_group_proto_depIdxs = []int32{
 	2,  // 2: grange.group.Applied.members:type_name -> grange.group.Member
 	11, // 3: grange.group.Past.seen:type_name -> grange.group.Seen
 	2,  // 4: grange.group.Verdict.members:type_name -> grange.group.Member
-	15, // 5: grange.group.Frame.heartbeats:type_name -> grange.group.Heartbeat
-	16, // 6: grange.group.Frame.messages:type_name -> grange.group.Message
-	19, // 7: grange.group.Message.forward:type_name -> grange.group.Forward
-	21, // 8: grange.group.Message.refused:type_name -> grange.group.Refused
-	18, // 9: grange.group.Message.lease:type_name -> grange.group.Lease
-	17, // 10: grange.group.Message.leave:type_name -> grange.group.Leave
-	12, // 11: grange.group.Message.introduction:type_name -> grange.group.Introduction
-	13, // 12: grange.group.Message.verdict:type_name -> grange.group.Verdict
-	20, // 13: grange.group.Forward.proposals:type_name -> grange.group.Proposal
-	14, // [14:14] is the sub-list for method output_type
-	14, // [14:14] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	16, // 5: grange.group.Frame.heartbeats:type_name -> grange.group.Heartbeat
+	17, // 6: grange.group.Frame.messages:type_name -> grange.group.Message
+	15, // 7: grange.group.Frame.pulses:type_name -> grange.group.Pulses
+	20, // 8: grange.group.Message.forward:type_name -> grange.group.Forward
+	22, // 9: grange.group.Message.refused:type_name -> grange.group.Refused
+	19, // 10: grange.group.Message.lease:type_name -> grange.group.Lease
+	18, // 11: grange.group.Message.leave:type_name -> grange.group.Leave
+	12, // 12: grange.group.Message.introduction:type_name -> grange.group.Introduction
+	13, // 13: grange.group.Message.verdict:type_name -> grange.group.Verdict
+	21, // 14: grange.group.Forward.proposals:type_name -> grange.group.Proposal
+	15, // [15:15] is the sub-list for method output_type
+	15, // [15:15] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_group_proto_init() }
@@ -2183,7 +2263,7 @@ func file_group_proto_init() {
 	if File_group_proto != nil {
 		return
 	}
-	file_group_proto_msgTypes[16].OneofWrappers = []any{
+	file_group_proto_msgTypes[17].OneofWrappers = []any{
 		(*Message_Raft)(nil),
 		(*Message_Forward)(nil),
 		(*Message_Refused)(nil),
@@ -2196,7 +2276,7 @@ func file_group_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_group_proto_rawDesc), len(file_group_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   26,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

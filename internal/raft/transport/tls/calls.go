@@ -49,6 +49,10 @@ const (
 	answerBytesMax = transport.FrameBytesMax
 )
 
+// callPingFactor times Options.DeadAfter is how long a connection for calls may be silent before it is probed. That is
+// for a connection that breaks alone: when a node is gone, the control stream notices and closes all of them.
+const callPingFactor = 4
+
 // callClient makes connections for calls.
 type callClient struct {
 	http [poolKinds]*http.Transport
@@ -65,7 +69,7 @@ func (c *callClient) init(n *Node) {
 			Protocols:          new(http.Protocols),
 			HTTP2: &http.HTTP2Config{
 				MaxReceiveBufferPerStream: buffer,
-				SendPingTimeout:           n.opt.DeadAfter, PingTimeout: n.opt.DeadAfter,
+				SendPingTimeout:           callPingFactor * n.opt.DeadAfter, PingTimeout: n.opt.DeadAfter,
 			},
 			DialTLSContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 				return dialFor(ctx, n, address, poolKind(k))

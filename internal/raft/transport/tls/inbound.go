@@ -328,6 +328,9 @@ func (n *Node) deliverControl(ctx context.Context, m *member, hand func([]byte))
 	defer wg.Wait()
 	wg.Go(func() { handQueued(ctx, q, ended, hand) })
 	n.read(m, controlBuffer, 2*n.opt.DeadAfter, func(frame []byte) {
+		if p := n.peer(m.node); p != nil {
+			p.link.received.Store(int64(sinceStart()))
+		}
 		if q.push(envelope{payload: frame}) != nil {
 			n.count(m, func(s *streamStats) { s.dropped.Add(1) })
 		}

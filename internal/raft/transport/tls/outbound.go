@@ -11,15 +11,17 @@ import (
 	"sync/atomic"
 	"time"
 
+	"grange/internal/lib/cadence"
 	"grange/internal/raft/transport"
 )
 
 const (
-	pingsPerDead   = 5 // pings in the time after which a silent node counts as unreachable
-	idleAfter      = 5 * time.Minute
-	farewell       = 500 * time.Millisecond
-	controlBuffer  = 8 << 10
-	transferBuffer = 64 << 10
+	maxRestingBeats = 20 // beats without a ping, while frames of the other node show that it is there
+	pingsPerDead    = 4  // pings in the time after which a silent node counts as unreachable
+	idleAfter       = 5 * time.Minute
+	farewell        = 500 * time.Millisecond
+	controlBuffer   = 8 << 10
+	transferBuffer  = 64 << 10
 )
 
 // errIdle ends a connection that nothing was sent on for long; it is dialled again when something is.
@@ -195,6 +197,10 @@ type writer struct {
 	lastHeard atomic.Int64  // a sinceStart
 	batch     []envelope
 	leaving   bool // the deadline of the farewell holds
+
+	// Since the last ping.
+	beats, frames int
+	pingedAt      time.Duration // a sinceStart
 }
 
 // started anchors times that are kept as numbers.
@@ -250,9 +256,9 @@ func (w *writer) heard() {
 	}
 }
 
-func (w *writer) timers() (beat *time.Ticker, idle *time.Timer) {
+func (w *writer) timers() (beat *cadence.Ticker, idle *time.Timer) {
 	if w.stream.class == transport.Control {
-		beat = time.NewTicker(w.deadAfter() / pingsPerDead)
+		beat = cadence.NewTicker(w.deadAfter() / pingsPerDead)
 	}
 	return beat, time.NewTimer(idleAfter)
 }
@@ -272,6 +278,7 @@ func (w *writer) sendQueued() error {
 		}
 		w.stream.stats.sent(len(w.batch[i].payload))
 		w.batch[i] = envelope{}
+		w.frames++
 	}
 	if frames, _ := w.stream.queue.len(); frames == 0 {
 		return w.buf.Flush()
@@ -307,14 +314,35 @@ func (w *writer) write(e envelope, flush bool) error {
 	return nil
 }
 
-// beat sends a ping, unless the node was silent for too long.
+// beat sends a ping, unless the node was silent for too long or the link can do without.
 func (w *writer) beat() error {
-	silent := sinceStart() - time.Duration(w.lastHeard.Load())
+	link := &w.stream.peer.link
+	w.beats++
+	if link.resting.Load() {
+		link.heard.Store(max(link.heard.Load(), link.received.Load()))
+	}
+	silent := sinceStart() - time.Duration(link.heard.Load())
 	if silent >= w.deadAfter() {
 		return fmt.Errorf("%w for %v", ErrSilent, silent.Round(time.Millisecond))
 	}
+	rests := w.mayRest()
+	link.resting.Store(rests)
+	if rests {
+		return nil
+	}
+	w.beats, w.frames, w.pingedAt = 0, 0, sinceStart()
 	w.stream.peer.link.pinged()
 	return w.write(seal(kindPing, binary.BigEndian.AppendUint64(nil, uint64(sinceStart()))), true)
+}
+
+// mayRest tells whether a ping can be left out: the last one was answered, and both nodes have since sent about one
+// frame for each beat, as idle ones do. If this connection alone breaks, the other node stops answering or this one
+// sends more, and either brings the pings back.
+func (w *writer) mayRest() bool {
+	answered := time.Duration(w.lastHeard.Load()) > w.pingedAt && w.pingedAt != 0
+	trickles := w.frames > 0 && w.frames >= w.beats-1 && w.frames <= w.beats+1
+	sinceFrame := sinceStart() - time.Duration(w.stream.peer.link.received.Load())
+	return answered && trickles && w.beats < maxRestingBeats && sinceFrame < w.deadAfter()*3/(2*pingsPerDead)
 }
 
 // listen reads what the other side says on a connection that this one sends on: pongs, pings, and a refusal at its end.

@@ -71,7 +71,7 @@ func (s *callServer) init(n *Node) {
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams: streamsPerConn, MaxReceiveBufferPerStream: receiveBuffer,
 			MaxReceiveBufferPerConnection: 4*receiveBuffer - 1, // the largest that net/http takes
-			SendPingTimeout:               n.opt.DeadAfter, PingTimeout: n.opt.DeadAfter,
+			SendPingTimeout:               callPingFactor * n.opt.DeadAfter, PingTimeout: n.opt.DeadAfter,
 		},
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			who, _ := nodeIn(c.(*tls.Conn).ConnectionState()) // was looked at before the connection came here

@@ -87,8 +87,10 @@ func (s *PeerStats) ReceivedBytes() uint64 {
 
 // linkStats are what the pings tell.
 type linkStats struct {
-	heard atomic.Int64 // the last sign of life, a sinceStart
-	mu    struct {
+	received atomic.Int64 // when the node's last control frame came, a sinceStart
+	resting  atomic.Bool  // its frames count as signs of life, in the place of pongs
+	heard    atomic.Int64 // the last sign of life, a sinceStart
+	mu       struct {
 		sync.Mutex
 		rtt, rttVar  time.Duration
 		pings, pongs uint64
@@ -180,7 +182,7 @@ func (n *Node) Link(to id.Node) (up bool, rtt time.Duration) {
 	return up, p.link.mu.rtt
 }
 
-// Silent is for how long a member has given no sign of life, while it counts as reachable. Pings ask for one five times
+// Silent is for how long a member has given no sign of life, while it counts as reachable. Pings ask for one four times
 // in the time after which it does not any more.
 func (n *Node) Silent(who id.Node) time.Duration {
 	p := n.peer(who)
@@ -190,5 +192,9 @@ func (n *Node) Silent(who id.Node) time.Duration {
 	if state, _ := p.state(); state != Up {
 		return 0
 	}
-	return sinceStart() - time.Duration(p.link.heard.Load())
+	heard := p.link.heard.Load()
+	if p.link.resting.Load() {
+		heard = max(heard, p.link.received.Load())
+	}
+	return sinceStart() - time.Duration(heard)
 }
