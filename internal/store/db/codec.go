@@ -65,3 +65,24 @@ func (Bytes) Decode(_ string, raw []byte) (*[]byte, error) {
 	value := append([]byte{}, raw...)
 	return &value, nil
 }
+
+// PlainJSON is the Codec that stores JSON without an envelope, for types that carry their own version.
+type PlainJSON[T any] struct{}
+
+// Encode implements Codec. It panics if T cannot be marshalled, which is a bug.
+func (PlainJSON[T]) Encode(key string, value *T) []byte {
+	raw, err := json.Marshal(value)
+	if err != nil {
+		panic(fmt.Sprintf("db: encode %s: %v", key, err))
+	}
+	return raw
+}
+
+// Decode implements Codec.
+func (PlainJSON[T]) Decode(key string, raw []byte) (*T, error) {
+	value := new(T)
+	if err := json.Unmarshal(raw, value); err != nil {
+		return nil, fmt.Errorf("decode %s: %w", key, err)
+	}
+	return value, nil
+}

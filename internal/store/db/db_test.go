@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -228,4 +230,46 @@ func TestOutboxKeepsWhatWasNotDelivered(t *testing.T) {
 		t.Errorf("delivered %v, want %v", delivered, want)
 	}
 	wantCount(t, p, "recent", 3)
+}
+
+func TestRacingNodesGetTheFirstValueOfASetting(t *testing.T) {
+	secret := db.Setting[counter]{Prefix: "test/secret"}
+	var next atomic.Int32
+	var values sync.Map
+	onEachNode(t, func(n *storetest.Node, _ db.Partition) error {
+		got, err := secret.GetOrCreate(t.Context(), n.Catalog, "", &counter{int(next.Add(1))})
+		if err != nil {
+			return err
+		}
+		if first, _ := values.LoadOrStore("first", got.N); first != got.N || got.N == 0 {
+			return fmt.Errorf("got %d, and another caller %d", got.N, first)
+		}
+		return nil
+	})
+}
+
+func TestPartitionsAreListedAndDeletedByPrefix(t *testing.T) {
+	p := partitionOf(t, storetest.New(t))
+	for _, p.Key = range []string{"a/1", "a/2", "b/1"} {
+		check(t, counters.Set(t.Context(), p, "n", &counter{1}))
+	}
+	check(t, db.EachPartition(t.Context(), p.Store, p.Bucket, "a/", func(found db.Partition) error {
+		return found.DeleteAll(t.Context())
+	}))
+	var left []string
+	check(t, db.EachPartition(t.Context(), p.Store, p.Bucket, "", func(found db.Partition) error {
+		left = append(left, found.Key)
+		return nil
+	}))
+	if want := []string{"b/1"}; !slices.Equal(left, want) {
+		t.Errorf("got %q, want %q", left, want)
+	}
+}
+
+func TestPlainJSONHasNoEnvelope(t *testing.T) {
+	var codec db.PlainJSON[counter]
+	raw := codec.Encode("k", &counter{7})
+	if got, err := codec.Decode("k", raw); string(raw) != `{"n":7}` || err != nil || got.N != 7 {
+		t.Errorf("%s is decoded as %v, %v", raw, got, err)
+	}
 }

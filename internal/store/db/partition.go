@@ -51,6 +51,44 @@ func SystemPartition(ctx context.Context, s *store.Store, bucket, key string) (P
 	return Partition{Store: s, Bucket: b, Key: key}, nil
 }
 
+// EachPartition visits the non-empty partitions of a bucket whose keys begin with prefix, in key order.
+func EachPartition(
+	ctx context.Context, s *store.Store, b *catalog.Bucket, prefix string, visit func(Partition) error,
+) error {
+	for span := item.WithPrefix(prefix); ; {
+		page, err := s.ItemPartitions(ctx, b, item.Partitions{Span: span, Limit: scanPageSize})
+		if err != nil {
+			return fmt.Errorf("list the partitions of %s: %w", b.Name, err)
+		}
+		for _, found := range page.Partitions {
+			if err := visit(Partition{Store: s, Bucket: b, Key: found.Key}); err != nil {
+				return err
+			}
+		}
+		if !page.More {
+			return nil
+		}
+		span.From = page.Next
+	}
+}
+
+// DeleteAll deletes the rows of all tables in the partition. It is not atomic.
+func (p Partition) DeleteAll(ctx context.Context) error {
+	if err := p.Store.DeleteItems(ctx, p.Bucket, p.Key); err != nil {
+		return fmt.Errorf("delete a partition of %s: %w", p.Bucket.Name, err)
+	}
+	return nil
+}
+
+// reader and change act for the bucket's owner, which matters if the bucket is encrypted with one of her KMS keys.
+func (p Partition) reader() store.ItemReader {
+	return store.ItemReader{Opener: store.Opener{Account: p.Bucket.Account}}
+}
+
+func (p Partition) change(writes []store.ItemWrite) store.ItemChange {
+	return store.ItemChange{Partition: p.Key, Writes: writes, Account: p.Bucket.Account}
+}
+
 // WithoutQuota returns the partition with quota checks off, for writes that an account over its quota must still make.
 func (p Partition) WithoutQuota() Partition {
 	unlimited := *p.Bucket
@@ -62,7 +100,7 @@ func (p Partition) WithoutQuota() Partition {
 
 // Commit applies writes atomically, without retry. A failed condition is store.ErrPrecondition.
 func (p Partition) Commit(ctx context.Context, writes ...store.ItemWrite) error {
-	_, err := p.Store.ChangeItems(ctx, p.Bucket, store.ItemChange{Partition: p.Key, Writes: writes})
+	_, err := p.Store.ChangeItems(ctx, p.Bucket, p.change(writes))
 	return err
 }
 
@@ -104,7 +142,7 @@ func (p Partition) get(ctx context.Context, key string) (rawRow, error) {
 	if len(key) > item.KeyMax {
 		return rawRow{key: key}, nil
 	}
-	i, err := p.Store.Item(ctx, p.Bucket, p.Key, key, store.ItemReader{})
+	i, err := p.Store.Item(ctx, p.Bucket, p.Key, key, p.reader())
 	if errors.Is(err, store.ErrNoItem) {
 		return rawRow{key: key}, nil
 	}
@@ -117,7 +155,7 @@ func (p Partition) get(ctx context.Context, key string) (rawRow, error) {
 func (p Partition) scan(ctx context.Context, q item.Range, visit func(rawRow) error) error {
 	q.Partition = p.Key
 	for {
-		page, err := p.Store.Items(ctx, p.Bucket, q, store.ItemReader{})
+		page, err := p.Store.Items(ctx, p.Bucket, q, p.reader())
 		if err != nil {
 			return fmt.Errorf("scan %s: %w", p.Bucket.Name, err)
 		}

@@ -57,6 +57,15 @@ func (s Setting[T]) GetRow(v catalog.View, key string) (Row[T], error) {
 	return s.table().decode(raw)
 }
 
+// GetOrZero is GetRow that returns the zero value, with revision 0, if the setting is missing.
+func (s Setting[T]) GetOrZero(v catalog.View, key string) (Row[T], error) {
+	row, err := s.GetRow(v, key)
+	if errors.Is(err, ErrNotFound) {
+		return Row[T]{Key: key, Value: new(T)}, nil
+	}
+	return row, err
+}
+
 // Scan visits the settings whose keys begin with prefix, in key order. visit may return StopScan.
 func (s Setting[T]) Scan(v catalog.View, prefix string, visit func(Row[T]) error) error {
 	err := v.EachSetting(s.Prefix+prefix, func(stored catalog.Setting) error {
@@ -106,6 +115,18 @@ func (s Setting[T]) Create(ctx context.Context, c Catalog, key string, value *T)
 		return ErrExists
 	}
 	return err
+}
+
+// GetOrCreate returns a setting's value, storing initial first if there is none. Of several nodes that race, all get
+// the value of the first.
+func (s Setting[T]) GetOrCreate(ctx context.Context, c Catalog, key string, initial *T) (*T, error) {
+	return s.Upsert(ctx, c, key, func(value *T, exists bool) error {
+		if exists {
+			return SkipWrite
+		}
+		*value = *initial
+		return nil
+	})
 }
 
 func writeSetting(ctx context.Context, c Catalog, change catalog.SettingChange) error {

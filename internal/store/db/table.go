@@ -124,8 +124,14 @@ func (t Table[T]) Page(ctx context.Context, from Source, q Query) (rows []Row[T]
 	return rows, "", nil
 }
 
-// Put writes a row when the transaction commits.
-func (t Table[T]) Put(tx *Txn, key string, value *T) { tx.Put(t.Prefix+key, t.encode(key, value)) }
+// Put writes a row when the transaction commits. A nil value deletes the row, as with Set.
+func (t Table[T]) Put(tx *Txn, key string, value *T) {
+	if value == nil {
+		t.Delete(tx, key)
+		return
+	}
+	tx.Put(t.Prefix+key, t.encode(key, value))
+}
 
 // Delete deletes a row when the transaction commits.
 func (t Table[T]) Delete(tx *Txn, key string) { tx.Put(t.Prefix+key, nil) }
