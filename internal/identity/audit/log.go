@@ -17,15 +17,18 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
 	// SettingPrefix begins the names of the catalog settings that hold pending entries.
 	SettingPrefix = "secret/journal/"
 	partitionKey  = "journal"
-	// scanPageSize is how many flushed entries are read at a time.
-	scanPageSize = 200
+)
+
+var (
+	pendingSetting = db.Setting[Entry]{Prefix: SettingPrefix} // by id
+	flushedTable   db.Table[Entry]                            // by orderKey
 )
 
 // Actor is who made a change.
@@ -56,7 +59,7 @@ func (e Entry) Pending(by Actor, now time.Time, position int) catalog.SettingCha
 	e.ID = fmt.Sprintf("%03d%s", position, strings.ToLower(rand.Text()))
 	e.Time = now.UTC().Truncate(time.Second)
 	e.By = by
-	return catalog.SettingChange{Name: SettingPrefix + e.ID, Value: record.Encode(&e)}
+	return catalog.SettingChange{Name: SettingPrefix + e.ID, Value: db.Encode(&e)}
 }
 
 // Options are the parts of a Log. All are needed.
@@ -83,26 +86,16 @@ func (l *Log) Record(ctx context.Context, by Actor, entry Entry) error {
 	return nil
 }
 
-// pendingEntry is an entry that is still in the catalog.
-type pendingEntry struct {
-	*Entry
-
-	setting catalog.Setting
-}
-
-// pendingEntries returns the entries that are still in the catalog, by their keys.
-func pendingEntries(v catalog.View) (map[string]pendingEntry, error) {
+// pendingEntries returns the entries that are still in the catalog, by their order keys.
+func pendingEntries(v catalog.View) (map[string]db.Row[Entry], error) {
 	offset, err := readOffset(v)
 	if err != nil {
 		return nil, err
 	}
-	pending := make(map[string]pendingEntry)
-	err = v.EachSetting(SettingPrefix, func(s catalog.Setting) error {
-		entry, err := record.Decode[Entry](s.Value, s.Name)
-		if err == nil {
-			pending[entry.orderKey(offset, s.Revision)] = pendingEntry{entry, s}
-		}
-		return err
+	pending := make(map[string]db.Row[Entry])
+	err = pendingSetting.Scan(v, "", func(row db.Row[Entry]) error {
+		pending[row.Value.orderKey(offset, row.Revision)] = row
+		return nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("list pending entries: %w", err)
@@ -118,37 +111,30 @@ func (e *Entry) orderKey(offset, revision uint64) string {
 	return fmt.Sprintf("%020d-%s", offset+revision, e.ID)
 }
 
-func (l *Log) partition(ctx context.Context) (record.Partition, error) {
-	b, err := l.o.Store.SystemBucket(ctx, l.o.Bucket)
-	if err != nil {
-		return record.Partition{}, fmt.Errorf("open bucket %s: %w", l.o.Bucket, err)
-	}
-	return record.Partition{Store: l.o.Store, Bucket: b, Key: partitionKey}, nil
-}
-
 // Flush moves the pending entries out of the catalog, if there are at least minEntries. Several nodes may do so at
 // once.
 func (l *Log) Flush(ctx context.Context, minEntries int) error {
-	pending, err := pendingEntries(l.o.Catalog.View())
+	v := l.o.Catalog.View()
+	pending, err := pendingSetting.List(v)
 	if err != nil || len(pending) < max(minEntries, 1) {
 		return err
 	}
-	flushed, err := l.partition(ctx)
+	offset, err := readOffset(v)
 	if err != nil {
 		return err
 	}
-	for key, p := range pending {
-		p.Key = "" // the item's key has it
-		err := flushed.Change(ctx, record.Put(key, p.Entry, record.AsRead(0)))
-		if err != nil && !errors.Is(err, store.ErrPrecondition) {
-			return fmt.Errorf("store entry %s: %w", p.ID, err)
-		}
-		_, err = l.o.Catalog.SetSetting(ctx, catalog.SettingChange{Name: p.setting.Name, Expected: &p.setting.Revision})
-		if err != nil && !errors.Is(err, catalog.ErrConflict) {
-			return fmt.Errorf("delete pending entry %s: %w", p.ID, err)
-		}
+	flushed, err := db.SystemPartition(ctx, l.o.Store, l.o.Bucket, partitionKey)
+	if err != nil {
+		return err
 	}
-	return nil
+	return pendingSetting.Drain(ctx, l.o.Catalog, v, func(row db.Row[Entry]) error {
+		key := row.Value.orderKey(offset, row.Revision)
+		row.Value.Key = "" // the item's key has it
+		if err := flushedTable.Create(ctx, flushed, key, row.Value); err != nil && !errors.Is(err, db.ErrExists) {
+			return fmt.Errorf("store entry %s: %w", row.Key, err)
+		}
+		return nil
+	})
 }
 
 // Page is a part of the audit log.
@@ -169,31 +155,30 @@ func (l *Log) Read(ctx context.Context, from, personID string, limit int) (page 
 	if err != nil {
 		return page, err
 	}
-	flushed, err := l.partition(ctx)
+	flushed, err := db.SystemPartition(ctx, l.o.Store, l.o.Bucket, partitionKey)
 	if err != nil {
 		return page, err
 	}
 	isWanted := func(e *Entry) bool { return personID == "" || e.Person == personID || e.By.Person == personID }
 	found := make(map[string]*Entry)
 	for key, p := range pending {
-		if isWanted(p.Entry) && (from == "" || key < from) {
-			found[key] = p.Entry
+		if isWanted(p.Value) && (from == "" || key < from) {
+			found[key] = p.Value
 		}
 	}
-	for before := from; len(found) <= limit; {
-		keys, entries, next, err := record.Latest[Entry](ctx, flushed, before, scanPageSize)
-		if err != nil {
-			return page, fmt.Errorf("list flushed entries: %w", err)
+	seen := 0
+	err = flushedTable.ScanRows(ctx, flushed, db.Query{After: from, Reverse: true}, func(row db.Row[Entry]) error {
+		if isWanted(row.Value) {
+			found[row.Key] = row.Value
+			seen++
 		}
-		for i, key := range keys {
-			if found[key] == nil && isWanted(entries[i]) {
-				found[key] = entries[i]
-			}
+		if seen > limit {
+			return db.StopScan
 		}
-		if next == "" {
-			break
-		}
-		before = next
+		return nil
+	})
+	if err != nil {
+		return page, fmt.Errorf("list flushed entries: %w", err)
 	}
 	keys := slices.Sorted(maps.Keys(found))
 	slices.Reverse(keys)

@@ -8,7 +8,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/format"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // The audit log is ordered by the catalog's revision at which an entry was written. Two things break that order: a
@@ -16,23 +16,22 @@ import (
 // The first is met by an offset that is added to revisions, the second by pinning an entry's key into the entry. Both
 // need format.Five.
 
-const (
-	offsetSetting = catalog.PeopleSettings + "journal-offset"
-	// revisionsPerRestore is more than any catalog counts between two restores.
-	revisionsPerRestore = 1 << 40
-)
+// revisionsPerRestore is more than any catalog counts between two restores.
+const revisionsPerRestore = 1 << 40
+
+var offsetSetting = db.Setting[journalOffset]{Prefix: catalog.PeopleSettings + "journal-offset"}
 
 type journalOffset struct {
 	Revisions uint64 `json:"revisions"`
 }
 
 func readOffset(v catalog.View) (uint64, error) {
-	offset, _, err := record.Setting[journalOffset](v, offsetSetting)
-	if errors.Is(err, record.ErrNotFound) {
+	offset, err := offsetSetting.Get(v, "")
+	if errors.Is(err, db.ErrNotFound) {
 		return 0, nil
 	}
 	if err != nil {
-		return 0, err
+		return 0, fmt.Errorf("read the offset of the audit log: %w", err)
 	}
 	return offset.Revisions, nil
 }
@@ -47,15 +46,14 @@ func (l *Log) Pin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for key, one := range pending {
-		if one.Key != "" {
+	for key, row := range pending {
+		if row.Value.Key != "" {
 			continue
 		}
-		one.Key = key
-		setting := one.setting
-		change := catalog.SettingChange{Name: setting.Name, Value: record.Encode(one.Entry), Expected: &setting.Revision}
-		if _, err := l.o.Catalog.SetSetting(ctx, change); err != nil && !errors.Is(err, catalog.ErrConflict) {
-			return fmt.Errorf("pin entry %s: %w", one.ID, err)
+		row.Value.Key = key
+		change := pendingSetting.Change(row.Key, row.Value, row.Revision)
+		if _, err := l.o.Catalog.SetSetting(ctx, change); err != nil && !db.IsConflict(err) {
+			return fmt.Errorf("pin entry %s: %w", row.Key, err)
 		}
 	}
 	return nil
@@ -67,10 +65,10 @@ type Restore struct{ offset uint64 }
 
 // Scan finds the offset of the cluster that was backed up.
 func (r *Restore) Scan(s *catalog.Setting) error {
-	if s.Name != offsetSetting {
+	if s.Name != offsetSetting.Prefix {
 		return nil
 	}
-	offset, err := record.Decode[journalOffset](s.Value, s.Name)
+	offset, err := db.Decode[journalOffset](s.Value, s.Name)
 	if err == nil {
 		r.offset = offset.Revisions
 	}
@@ -80,21 +78,21 @@ func (r *Restore) Scan(s *catalog.Setting) error {
 // Offset is the setting that places the restored cluster's entries behind those of the backup.
 func (r *Restore) Offset() catalog.SettingChange {
 	offset := journalOffset{Revisions: r.offset + revisionsPerRestore}
-	return catalog.SettingChange{Name: offsetSetting, Value: record.Encode(&offset)}
+	return catalog.SettingChange{Name: offsetSetting.Prefix, Value: db.Encode(&offset)}
 }
 
 // Adapt returns the value to restore for a setting of the backup.
 func (r *Restore) Adapt(s *catalog.Setting) ([]byte, error) {
-	if s.Name == offsetSetting {
+	if s.Name == offsetSetting.Prefix {
 		return r.Offset().Value, nil
 	}
 	if !strings.HasPrefix(s.Name, SettingPrefix) {
 		return s.Value, nil
 	}
-	one, err := record.Decode[Entry](s.Value, s.Name)
+	one, err := db.Decode[Entry](s.Value, s.Name)
 	if err != nil {
 		return nil, err
 	}
 	one.Key = one.orderKey(r.offset, s.Revision)
-	return record.Encode(one), nil
+	return db.Encode(one), nil
 }

@@ -13,11 +13,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"grange/internal/cluster/index/item"
 	"grange/internal/identity/people"
 	"grange/internal/lib/panics"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Clients that have said where are told when a session has ended (Back-Channel Logout 1.0). Nothing has to be
@@ -106,21 +105,12 @@ func (s *Server) Tidy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for span := item.WithPrefix(partitionPrefix); ; {
-		page, err := s.o.Store.ItemPartitions(ctx, b, item.Partitions{Span: span, Limit: 100})
-		if err != nil {
+	return db.EachPartition(ctx, s.o.Store, b, partitionPrefix, func(logins db.Partition) error {
+		if err := s.tell(ctx, strings.TrimPrefix(logins.Key, partitionPrefix)); !errors.Is(err, errNotTold) {
 			return err
 		}
-		for _, one := range page.Partitions {
-			if err := s.tell(ctx, strings.TrimPrefix(one.Key, partitionPrefix)); err != nil && !errors.Is(err, errNotTold) {
-				return err
-			}
-		}
-		if !page.More {
-			return nil
-		}
-		span.From = page.Next
-	}
+		return nil
+	})
 }
 
 // tell looks through the grants of a person, and tells clients of those whose session has ended. It is errNotTold when
@@ -133,31 +123,22 @@ func (s *Server) tell(ctx context.Context, personID string) error {
 	if err != nil {
 		return err
 	}
-	logins := record.Partition{Store: s.o.Store, Bucket: b, Key: partitionPrefix + personID}
+	logins := db.Partition{Store: s.o.Store, Bucket: b, Key: partitionPrefix + personID}
 	sessions, err := s.o.People.Sessions(ctx, personID)
 	if err != nil && !errors.Is(err, people.ErrNotFound) {
 		return err
 	}
 	now := s.o.Now()
-	var over []store.ItemWrite
 	var left []*grant
-	err = record.Each(ctx, logins, grantPrefix, func(key string, g *grant) error {
+	err = grantTable.DeleteWhere(ctx, logins, func(_ string, g *grant) bool {
 		holds := slices.ContainsFunc(sessions, func(one *people.Session) bool { return one.Login == g.Session })
-		switch {
-		case g.over(now):
-			over = append(over, store.ItemWrite{Key: key, Deleted: true})
-		case !holds && !g.Told:
+		if !g.over(now) && !holds && !g.Told {
 			left = append(left, g)
 		}
-		return nil
+		return g.over(now)
 	})
 	if err != nil {
-		return err
-	}
-	for some := range slices.Chunk(over, item.WritesMax) {
-		if err := logins.Change(ctx, some...); err != nil {
-			return err
-		}
+		return fmt.Errorf("delete expired grants: %w", err)
 	}
 	if err := s.tellAll(ctx, left); err != nil {
 		return err
@@ -166,10 +147,10 @@ func (s *Server) tell(ctx context.Context, personID string) error {
 }
 
 // forgetErased deletes what was kept of somebody who is forgotten.
-func (s *Server) forgetErased(ctx context.Context, logins record.Partition, personID string) error {
+func (s *Server) forgetErased(ctx context.Context, logins db.Partition, personID string) error {
 	p, err := s.o.People.Person(ctx, personID)
 	if errors.Is(err, people.ErrNotFound) || err == nil && p.State == people.Erased {
-		return s.o.Store.DeleteItems(ctx, logins.Bucket, logins.Key)
+		return logins.DeleteAll(ctx)
 	}
 	return err
 }

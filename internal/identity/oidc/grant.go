@@ -14,7 +14,7 @@ import (
 	"grange/internal/cluster/index/item"
 	"grange/internal/identity/people"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Bucket is the name of the one in which grants are.
@@ -42,13 +42,18 @@ type grant struct {
 
 const (
 	partitionPrefix = "person/"
-	grantPrefix     = "grant/"
 	// grantIdle ends grants of which no token is used. Clients that work while nobody looks renew theirs each hour.
 	grantIdle = 90 * 24 * time.Hour
 	// endedKept is longer than a code is good for.
 	endedKept = time.Hour
 	// grantsMax is for one person. The one that was not used for the longest time goes first.
 	grantsMax = 300
+)
+
+// The tables of a person's partition.
+var (
+	grantTable   = db.Table[grant]{Prefix: "grant/"}     // by id
+	consentTable = db.Table[consent]{Prefix: "consent/"} // by client
 )
 
 // token is what an access token or a refresh token says.
@@ -67,9 +72,8 @@ func (g *grant) offline() bool { return slices.Contains(g.Scopes, oidc.ScopeOffl
 func newID() string { return strings.ToLower(rand.Text()) }
 
 // logins are the items about one person.
-func (s *Server) logins(ctx context.Context, personID string) (record.Partition, error) {
-	b, err := s.o.Store.SystemBucket(ctx, Bucket)
-	return record.Partition{Store: s.o.Store, Bucket: b, Key: partitionPrefix + personID}, err
+func (s *Server) logins(ctx context.Context, personID string) (db.Partition, error) {
+	return db.SystemPartition(ctx, s.o.Store, Bucket, partitionPrefix+personID)
 }
 
 // begin stores a new grant. It is errSealed when there was one of the same id: somebody shows a code twice.
@@ -79,22 +83,22 @@ func (s *Server) begin(ctx context.Context, g *grant) error {
 		return err
 	}
 	var others []*grant
-	err = record.Each(ctx, logins, grantPrefix, func(_ string, one *grant) error {
+	err = grantTable.Scan(ctx, logins, "", func(_ string, one *grant) error {
 		others = append(others, one)
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	writes := []store.ItemWrite{record.Put(grantPrefix+g.ID, g, record.AsRead(0))}
+	writes := []store.ItemWrite{grantTable.Write(g.ID, g, db.IfRevision(0))}
 	slices.SortFunc(others, func(a, b *grant) int { return b.Used.Compare(a.Used) })
 	for i, old := range others {
 		if (i >= grantsMax || old.over(g.Used)) && old.ID != g.ID && len(writes) < item.WritesMax {
-			writes = append(writes, store.ItemWrite{Key: grantPrefix + old.ID, Deleted: true})
+			writes = append(writes, grantTable.Write(old.ID, nil, item.Condition{}))
 		}
 	}
-	err = logins.Change(ctx, writes...)
-	if errors.Is(err, store.ErrPrecondition) {
+	err = logins.Commit(ctx, writes...)
+	if db.IsConflict(err) {
 		return errSealed
 	}
 	return err
@@ -111,22 +115,11 @@ func (s *Server) change(ctx context.Context, personID, grantID string, f func(*g
 	if err != nil {
 		return nil, err
 	}
-	for {
-		g, revision, err := record.Read[grant](ctx, logins, grantPrefix+grantID)
-		if errors.Is(err, record.ErrNotFound) {
-			return nil, errSealed
-		}
-		if err != nil {
-			return nil, err
-		}
-		if err := f(g); err != nil {
-			return g, err
-		}
-		err = logins.Change(ctx, record.Put(grantPrefix+grantID, g, record.AsRead(revision)))
-		if !errors.Is(err, store.ErrPrecondition) {
-			return g, err
-		}
+	g, err := grantTable.Update(ctx, logins, grantID, f)
+	if errors.Is(err, db.ErrNotFound) {
+		return nil, errSealed
 	}
+	return g, err
 }
 
 // end ends a grant, and with it all its tokens, on all nodes.
@@ -147,8 +140,8 @@ func (s *Server) find(ctx context.Context, t *token) (*grant, *people.Person, er
 	if err != nil {
 		return nil, nil, err
 	}
-	g, _, err := record.Read[grant](ctx, logins, grantPrefix+t.Grant)
-	if errors.Is(err, record.ErrNotFound) || err == nil && g.Ended {
+	g, err := grantTable.Get(ctx, logins, t.Grant)
+	if errors.Is(err, db.ErrNotFound) || err == nil && g.Ended {
 		return nil, nil, errSealed
 	}
 	if err != nil {
@@ -193,16 +186,14 @@ type consent struct {
 	At     time.Time `json:"at"`
 }
 
-func consentKey(clientID string) string { return "consent/" + clientID }
-
 // hasConsented tells whether a person has allowed a client all that it asks for.
 func (s *Server) hasConsented(ctx context.Context, personID, clientID string, scopes []string) (bool, error) {
 	logins, err := s.logins(ctx, personID)
 	if err != nil {
 		return false, err
 	}
-	given, _, err := record.Read[consent](ctx, logins, consentKey(clientID))
-	if errors.Is(err, record.ErrNotFound) {
+	given, err := consentTable.Get(ctx, logins, clientID)
+	if errors.Is(err, db.ErrNotFound) {
 		return false, nil
 	}
 	return err == nil && !slices.ContainsFunc(scopes, func(scope string) bool {
@@ -215,5 +206,5 @@ func (s *Server) keepConsent(ctx context.Context, personID, clientID string, sco
 	if err != nil {
 		return err
 	}
-	return logins.Change(ctx, record.Put(consentKey(clientID), &consent{scopes, s.o.Now().UTC()}, item.Condition{}))
+	return consentTable.Set(ctx, logins, clientID, &consent{scopes, s.o.Now().UTC()})
 }

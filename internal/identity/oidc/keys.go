@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -13,8 +12,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/zitadel/oidc/v3/pkg/crypto"
 
-	"grange/internal/cluster/catalog"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // signingKeys are those with which tokens are signed, the oldest first: the setting "secret/oidc/keys".
@@ -31,8 +29,9 @@ type signingKey struct {
 	Signs   time.Time `json:"signs"`             // from when on
 }
 
+var keysSetting = db.Setting[signingKeys]{Prefix: "secret/oidc/keys"}
+
 const (
-	keysSetting = "secret/oidc/keys"
 	// keyBits is what every client takes. RS256 is the one algorithm that all must know (Core, 15.1).
 	keyBits = 2048
 	// keySigns is how long a key signs, and keyAnnounced how long it is published before.
@@ -47,36 +46,20 @@ const (
 // there for a day before it matters.
 func (s *Server) keys(ctx context.Context) (*signingKeys, error) {
 	now := s.o.Now().UTC().Truncate(time.Second)
-	k, _, err := loadKeys(s.o.Catalog.View())
-	if err != nil || !k.due(now) {
-		return k, err
+	local, err := keysSetting.GetOrZero(s.o.Catalog.View(), "")
+	if err != nil || !local.Value.due(now) {
+		return local.Value, err
 	}
-	v, err := s.o.Catalog.Read(ctx)
-	if err != nil {
-		return nil, err
-	}
-	k, revision, err := loadKeys(v)
-	if err != nil || !k.due(now) {
-		return k, err
-	}
-	if err := k.renew(now); err != nil {
-		return nil, err
-	}
-	_, err = s.o.Catalog.SetSetting(ctx, catalog.SettingChange{
-		Name: keysSetting, Value: record.Encode(k), Expected: &revision,
+	k, err := keysSetting.Upsert(ctx, s.o.Catalog, "", func(k *signingKeys, _ bool) error {
+		if !k.due(now) {
+			return db.SkipWrite // another node was first
+		}
+		return k.renew(now)
 	})
-	if errors.Is(err, catalog.ErrConflict) {
-		return s.keys(ctx) // another node was first
+	if err != nil {
+		return nil, fmt.Errorf("rotate the signing keys: %w", err)
 	}
-	return k, err
-}
-
-func loadKeys(v catalog.View) (*signingKeys, uint64, error) {
-	k, revision, err := record.Setting[signingKeys](v, keysSetting)
-	if errors.Is(err, record.ErrNotFound) {
-		return new(signingKeys), 0, nil
-	}
-	return k, revision, err
+	return k, nil
 }
 
 // due tells whether the newest key has to be followed by another soon.

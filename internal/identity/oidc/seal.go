@@ -13,8 +13,7 @@ import (
 	"fmt"
 	"time"
 
-	"grange/internal/cluster/catalog"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // sealed is a text that only the nodes of the cluster can make and read: a code, a token, or what a page asks about. It
@@ -36,7 +35,7 @@ const (
 // errSealed reports a text that was not sealed here, or has expired.
 var errSealed = errors.New("oidc: the text is not valid any more")
 
-const sealSetting = "secret/oidc/seal"
+var sealSetting = db.Setting[sealKey]{Prefix: "secret/oidc/seal"}
 
 // sealKey is the secret behind all of them.
 type sealKey struct {
@@ -46,24 +45,13 @@ type sealKey struct {
 // sealSecret gives the secret, and draws it when it is first needed. It never changes, so what this node has of the
 // catalog will do.
 func (s *Server) sealSecret(ctx context.Context) (*sealKey, error) {
-	k, _, err := record.Setting[sealKey](s.o.Catalog.View(), sealSetting)
-	if !errors.Is(err, record.ErrNotFound) {
+	k, err := sealSetting.Get(s.o.Catalog.View(), "")
+	if !errors.Is(err, db.ErrNotFound) {
 		return k, err
 	}
 	k = &sealKey{make([]byte, 32)}
 	_, _ = rand.Read(k.Secret) // never fails
-	_, err = s.o.Catalog.SetSetting(ctx, catalog.SettingChange{
-		Name: sealSetting, Value: record.Encode(k), Expected: new(uint64(0)),
-	})
-	if !errors.Is(err, catalog.ErrConflict) {
-		return k, err
-	}
-	v, err := s.o.Catalog.Read(ctx) // another node was first
-	if err != nil {
-		return nil, err
-	}
-	k, _, err = record.Setting[sealKey](v, sealSetting)
-	return k, err
+	return sealSetting.GetOrCreate(ctx, s.o.Catalog, "", k)
 }
 
 // aead makes the cipher for a purpose.

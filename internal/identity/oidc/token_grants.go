@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"grange/internal/identity/people"
-	"grange/internal/store/record"
 )
 
 // tokenGrants lists the OIDC clients that hold tokens of a person, each once.
@@ -18,7 +17,7 @@ func (s *Server) tokenGrants(ctx context.Context, p *people.Person) (all []peopl
 		return nil, err
 	}
 	byClient := map[string][]*grant{}
-	err = record.Each(ctx, logins, grantPrefix, func(_ string, g *grant) error {
+	err = grantTable.Scan(ctx, logins, "", func(_ string, g *grant) error {
 		if !g.Ended && g.Epoch == p.Epoch && !g.over(s.o.Now()) && (g.offline() || !g.Told) {
 			byClient[g.Client] = append(byClient[g.Client], g)
 		}

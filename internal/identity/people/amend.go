@@ -27,8 +27,11 @@ type Amendment struct {
 
 // Set writes a setting that still has the revision, 0 for none. A nil value deletes it.
 func (a *Amendment) Set(name string, value []byte, revision uint64) {
-	a.edit.set(name, value, revision)
+	a.edit.write(catalog.SettingChange{Name: name, Value: value, Expected: &revision})
 }
+
+// Write adds the result of [db.Setting.Change] to the amendment.
+func (a *Amendment) Write(change catalog.SettingChange) { a.edit.write(change) }
 
 // Note adds an entry to the audit log.
 func (a *Amendment) Note(entry audit.Entry) { a.edit.note(entry) }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"grange/internal/identity/audit"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Purpose is what an app password is for.
@@ -173,8 +173,6 @@ type lastUse struct {
 	At time.Time `json:"at"`
 }
 
-func appKey(appID string) string { return "app/" + appID }
-
 // appUsed notes that an app password is used. If that fails the next use does it.
 func (s *People) appUsed(ctx context.Context, personID, appID string) {
 	if s.o.Gateway {
@@ -185,11 +183,13 @@ func (s *People) appUsed(ctx context.Context, personID, appID string) {
 		return
 	}
 	now := s.o.Now().UTC().Truncate(time.Second)
-	last, revision, err := record.Read[lastUse](ctx, items, appKey(appID))
-	if err == nil && now.Sub(last.At) < seenEvery || err != nil && !errors.Is(err, record.ErrNotFound) {
-		return
-	}
-	_ = items.Change(ctx, record.Put(appKey(appID), &lastUse{now}, record.AsRead(revision)))
+	_, _ = appUseTable.Upsert(ctx, items, appID, func(last *lastUse, exists bool) error {
+		if exists && now.Sub(last.At) < seenEvery {
+			return db.SkipWrite
+		}
+		last.At = now
+		return nil
+	})
 }
 
 // AppsUsed tells when the app passwords of a person were last used, by their ids.
@@ -199,8 +199,8 @@ func (s *People) AppsUsed(ctx context.Context, personID string) (map[string]time
 		return nil, err
 	}
 	used := make(map[string]time.Time)
-	err = record.Each(ctx, items, appKey(""), func(key string, last *lastUse) error {
-		used[strings.TrimPrefix(key, appKey(""))] = last.At
+	err = appUseTable.Scan(ctx, items, "", func(appID string, last *lastUse) error {
+		used[appID] = last.At
 		return nil
 	})
 	return used, err

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"grange/internal/identity/audit"
-	"grange/internal/store/record"
 )
 
 // associationKeyMark begins the text of the private half, so that it is told apart from other secrets.
@@ -41,11 +40,11 @@ func (s *People) SetAssociationKey(ctx context.Context, by Actor) (private strin
 		return "", err
 	}
 	err = s.change(ctx, by, func(e *edit) error {
-		_, revision, err := load[AssociationKey](e.View, associationSetting)
+		_, revision, err := load(e.View, associationSetting, "")
 		if err != nil && !errors.Is(err, ErrNotFound) {
 			return err
 		}
-		e.set(associationSetting, record.Encode(&AssociationKey{pair.KEM, pair.Public, e.now}), revision)
+		e.write(associationSetting.Change("", &AssociationKey{pair.KEM, pair.Public, e.now}, revision))
 		e.note(audit.Entry{Action: audit.RecoveryKeySet})
 		return nil
 	})
@@ -58,7 +57,7 @@ func (s *People) AssociationKey(ctx context.Context) (*AssociationKey, error) {
 	if err != nil {
 		return nil, err
 	}
-	k, _, err := load[AssociationKey](v, associationSetting)
+	k, _, err := load(v, associationSetting, "")
 	return k, err
 }
 

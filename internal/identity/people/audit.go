@@ -15,7 +15,8 @@ func (s *People) AuditLog() *audit.Log { return s.auditLog }
 // note adds an entry to the audit log, in the same catalog command as the change that it records.
 func (e *edit) note(entry audit.Entry) {
 	change := entry.Pending(e.by, e.now, e.noted)
-	e.set(change.Name, change.Value, 0)
+	change.Expected = new(uint64(0))
+	e.write(change)
 	e.noted++
 }
 

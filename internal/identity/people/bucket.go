@@ -4,25 +4,28 @@ import (
 	"context"
 
 	"grange/internal/cluster/catalog"
-	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Bucket is the name of the one in which all this is that grows with use.
 const Bucket = catalog.SystemBucket + "people"
 
-// items are those of one partition.
-func (s *People) items(ctx context.Context, partition string) (record.Partition, error) {
-	b, err := s.o.Store.SystemBucket(ctx, Bucket)
-	return record.Partition{Store: s.o.Store, Bucket: b, Key: partition}, err
+// partition returns one partition of the bucket, and creates the bucket on first use.
+func (s *People) partition(ctx context.Context, key string) (db.Partition, error) {
+	return db.SystemPartition(ctx, s.o.Store, Bucket, key)
 }
 
-// itemsOf are those of one person: her sessions, and when things were last used.
-func (s *People) itemsOf(ctx context.Context, personID string) (record.Partition, error) {
-	return s.items(ctx, personPartition(personID))
+// itemsOf returns the partition of one person.
+func (s *People) itemsOf(ctx context.Context, personID string) (db.Partition, error) {
+	return s.partition(ctx, personPartition(personID))
 }
 
 func personPartition(personID string) string { return "person/" + personID }
 
-// forget is the deletion of a record.
-func forget(key string) store.ItemWrite { return store.ItemWrite{Key: key, Deleted: true} }
+// The tables of a person's partition.
+var (
+	sessionTable   = db.Table[Session]{Prefix: "session/"}         // by id
+	appUseTable    = db.Table[lastUse]{Prefix: "app/"}             // by the id of the app password
+	challengeTable = db.Table[usedChallenge]{Prefix: "challenge/"} // by hash
+	usedCodeTable  = db.Table[usedCode]{Prefix: "code"}            // one row
+)

@@ -13,7 +13,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Client is a program that has members log in here: a client of OpenID Connect. Whoever asks for one with the id of a
@@ -48,9 +48,8 @@ type ClientSettings struct {
 }
 
 const (
-	clientSetting = catalog.PeopleSettings + "client/"
-	uriMax        = 500 // characters
-	urisMax       = 20
+	uriMax  = 500 // characters
+	urisMax = 20
 )
 
 // Public tells whether the client has no secret.
@@ -169,7 +168,7 @@ func (s *People) CreateClient(
 			return err
 		}
 		c.Created = e.now
-		e.set(clientSetting+c.ID, record.Encode(c), 0)
+		e.write(clientSetting.Change(c.ID, c, 0))
 		e.note(audit.Entry{Action: audit.ClientCreated, Name: c.Name, Detail: c.ID})
 		return nil
 	})
@@ -212,7 +211,7 @@ func (s *People) changeClient(
 		if err := f(e, c); err != nil {
 			return err
 		}
-		e.set(clientSetting+c.ID, record.Encode(c), c.revision)
+		e.write(clientSetting.Change(c.ID, c, c.revision))
 		e.note(audit.Entry{Action: audit.ClientChanged, Name: c.Name, Detail: c.ID})
 		return nil
 	})
@@ -226,17 +225,19 @@ func (s *People) DeleteClient(ctx context.Context, by Actor, clientID string) er
 		if err != nil {
 			return err
 		}
-		e.set(clientSetting+c.ID, nil, c.revision)
+		e.write(clientSetting.Change(c.ID, nil, c.revision))
 		e.note(audit.Entry{Action: audit.ClientDeleted, Name: c.Name, Detail: c.ID})
 		return nil
 	})
 }
 
+var clientSetting = db.Setting[Client]{Prefix: catalog.PeopleSettings + "client/"}
+
 func loadClient(v catalog.View, clientID string) (*Client, error) {
 	if !isID(clientID) {
 		return nil, ErrNotFound
 	}
-	c, revision, err := load[Client](v, clientSetting+clientID)
+	c, revision, err := load(v, clientSetting, clientID)
 	if err == nil {
 		c.revision = revision
 	}
@@ -258,13 +259,10 @@ func (s *People) Clients(ctx context.Context) (clients []*Client, err error) {
 	if err != nil {
 		return nil, err
 	}
-	err = v.EachSetting(clientSetting, func(setting catalog.Setting) error {
-		c, err := record.Decode[Client](setting.Value, setting.Name)
-		if err == nil {
-			c.revision = setting.Revision
-			clients = append(clients, c)
-		}
-		return err
+	err = clientSetting.Scan(v, "", func(row db.Row[Client]) error {
+		row.Value.revision = row.Revision
+		clients = append(clients, row.Value)
+		return nil
 	})
 	slices.SortFunc(clients, func(a, b *Client) int { return strings.Compare(a.Name+a.ID, b.Name+b.ID) })
 	return clients, err

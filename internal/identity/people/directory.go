@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"grange/internal/cluster/catalog"
-	"grange/internal/store/record"
 )
 
 // Directory is everybody who can log in, and all groups, as of one moment. It is for programs that look people up, and
@@ -86,14 +85,14 @@ func (s *People) directoryAt(v catalog.View) (*Directory, error) {
 // readAll reads what changed since an earlier directory, which may be nil.
 func (d *Directory) readAll(v catalog.View, before *Directory) error {
 	d.read = make(map[string]decoded)
-	for _, prefix := range []string{personSetting, groupSetting} {
+	for _, prefix := range []string{personSetting.Prefix, groupSetting.Prefix} {
 		err := v.EachRevision(prefix, func(name string, revision uint64) error {
 			if before != nil && before.read[name].revision == revision {
 				d.read[name] = before.read[name]
 				return nil
 			}
 			one, err := readListed(v, name)
-			if errors.Is(err, record.ErrNotFound) {
+			if errors.Is(err, ErrNotFound) {
 				return nil // it was deleted meanwhile
 			}
 			d.read[name] = one
@@ -107,11 +106,11 @@ func (d *Directory) readAll(v catalog.View, before *Directory) error {
 }
 
 func readListed(v catalog.View, name string) (one decoded, err error) {
-	if strings.HasPrefix(name, groupSetting) {
-		one.group, one.revision, err = record.Setting[Group](v, name)
+	if groupID, ok := strings.CutPrefix(name, groupSetting.Prefix); ok {
+		one.group, one.revision, err = load(v, groupSetting, groupID)
 		return one, err
 	}
-	one.person, one.revision, err = record.Setting[Person](v, name)
+	one.person, one.revision, err = load(v, personSetting, strings.TrimPrefix(name, personSetting.Prefix))
 	if err == nil { // the rest is nobody's business, and takes memory
 		p := one.person
 		one.person = &Person{

@@ -8,7 +8,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // membership says that a person belongs to a group.
@@ -82,13 +82,10 @@ func (s *People) Groups(ctx context.Context) (groups []*Group, err error) {
 	if err != nil {
 		return nil, err
 	}
-	err = v.EachSetting(groupSetting, func(setting catalog.Setting) error {
-		g, err := record.Decode[Group](setting.Value, setting.Name)
-		if err == nil {
-			g.revision = setting.Revision
-			groups = append(groups, g)
-		}
-		return err
+	err = groupSetting.Scan(v, "", func(row db.Row[Group]) error {
+		row.Value.revision = row.Revision
+		groups = append(groups, row.Value)
+		return nil
 	})
 	slices.SortFunc(groups, func(a, b *Group) int { return strings.Compare(a.Name, b.Name) })
 	return groups, err
@@ -126,7 +123,7 @@ func (s *People) DeleteGroup(ctx context.Context, by Actor, groupID string) erro
 		case g.Members > 0:
 			return refuse(GroupNotEmpty, "the group %s has %d members: take them out first", g.Name, g.Members)
 		}
-		e.set(groupSetting+g.ID, nil, g.revision)
+		e.write(groupSetting.Change(g.ID, nil, g.revision))
 		e.note(audit.Entry{Action: audit.GroupDeleted, Group: g.ID, Name: g.Name})
 		return nil
 	})
@@ -167,7 +164,7 @@ func (e *edit) join(p *Person, groupID string, manager bool) error {
 	}
 	e.saveGroup(g)
 	if !belongs {
-		e.set(memberSetting+groupID+"/"+p.ID, record.Encode(&membership{}), 0)
+		e.write(memberSetting.Change(groupID+"/"+p.ID, &membership{}, 0))
 	}
 	e.note(audit.Entry{Action: audit.GroupJoined, Person: p.ID, Name: p.Name, Group: g.ID, Detail: g.Name})
 	return nil
@@ -197,8 +194,7 @@ func (e *edit) leave(p *Person, groupID string) error {
 	g.Members--
 	g.Managers = slices.DeleteFunc(g.Managers, func(m string) bool { return m == p.ID })
 	e.saveGroup(g)
-	member := memberSetting + groupID + "/" + p.ID
-	e.settings[member] = catalog.SettingChange{Name: member}
+	e.write(catalog.SettingChange{Name: memberSetting.Prefix + groupID + "/" + p.ID})
 	e.note(audit.Entry{Action: audit.GroupLeft, Person: p.ID, Name: p.Name, Group: g.ID, Detail: g.Name})
 	return nil
 }
@@ -209,7 +205,7 @@ func (e *edit) eachMember(groupID string, visit func(personID string) error) err
 }
 
 func eachMember(v catalog.View, groupID string, visit func(personID string) error) error {
-	prefix := memberSetting + groupID + "/"
+	prefix := memberSetting.Prefix + groupID + "/"
 	return v.EachSetting(prefix, func(s catalog.Setting) error { return visit(strings.TrimPrefix(s.Name, prefix)) })
 }
 

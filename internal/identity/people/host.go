@@ -12,7 +12,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/quorum"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Programs without a login of their own are each at a host of theirs, which lets only those in who have logged in at
@@ -40,9 +40,9 @@ type sealedTicket struct {
 	Until   time.Time `json:"until"`
 }
 
-// ticketSetting begins the names of settings that say which tickets were used. They are no records of people, since a
+// ticketSetting says which tickets were used. They are no records of people, since a
 // gateway keeps none of these, and takes tickets, too.
-const ticketSetting = "ticket/"
+var ticketSetting = db.Setting[usedTicket]{Prefix: "ticket/"}
 
 type usedTicket struct {
 	Until time.Time `json:"until"` // of the ticket: then it holds no more in any case
@@ -50,13 +50,11 @@ type usedTicket struct {
 
 // forgetTickets deletes what is known of those that hold no more. The clock of the node that took one may be behind.
 func (s *People) forgetTickets(ctx context.Context) error {
-	return s.o.Catalog.View().EachSetting(ticketSetting, func(setting catalog.Setting) error {
-		used, err := record.Decode[usedTicket](setting.Value, setting.Name)
-		if err != nil || s.o.Now().Sub(used.Until) < time.Hour {
-			return err
+	return ticketSetting.Scan(s.o.Catalog.View(), "", func(used db.Row[usedTicket]) error {
+		if s.o.Now().Sub(used.Value.Until) < time.Hour {
+			return nil
 		}
-		_, err = s.o.Catalog.SetSetting(ctx, catalog.SettingChange{Name: setting.Name})
-		return err
+		return ticketSetting.Set(ctx, s.o.Catalog, used.Key, nil)
 	})
 }
 
@@ -92,10 +90,8 @@ func (s *People) UseTicket(ctx context.Context, text string, t *Ticket) (token s
 	if err := json.Unmarshal(raw, &sealed); err != nil || s.o.Now().After(sealed.Until) {
 		return "", ErrRefused
 	}
-	_, err = s.o.Catalog.SetSetting(ctx, catalog.SettingChange{
-		Name: ticketSetting + sealed.ID, Value: record.Encode(&usedTicket{sealed.Until}), Expected: new(uint64(0)),
-	})
-	if errors.Is(err, catalog.ErrConflict) {
+	err = ticketSetting.Create(ctx, s.o.Catalog, sealed.ID, &usedTicket{sealed.Until})
+	if errors.Is(err, db.ErrExists) {
 		return "", ErrRefused
 	}
 	if err != nil {

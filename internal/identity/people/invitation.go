@@ -12,7 +12,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
@@ -48,7 +48,7 @@ type Invitation struct {
 	// Lapsed is set by Invitations: the issuer could not make it now, so it cannot be used.
 	Lapsed bool `json:"-"`
 
-	setting  string
+	key      string
 	revision uint64
 }
 
@@ -71,7 +71,7 @@ var DefaultRules = Rules{Invitations: 5, KeepDays: 30}
 func (r Rules) Ends(left time.Time) time.Time { return left.AddDate(0, 0, r.KeepDays) }
 
 func rules(v catalog.View) (Rules, uint64, error) {
-	r, revision, err := load[Rules](v, rulesSetting)
+	r, revision, err := load(v, rulesSetting, "")
 	if errors.Is(err, ErrNotFound) {
 		return DefaultRules, 0, nil
 	}
@@ -102,7 +102,7 @@ func (s *People) SetRules(ctx context.Context, by Actor, change func(*Rules)) (n
 		if r.Invitations < 0 || r.BytesMax < 0 || r.KeepDays < 1 {
 			return refuse(TextInvalid, "numbers of invitations, bytes and days are not negative, and a day is the least")
 		}
-		e.set(rulesSetting, record.Encode(&r), revision)
+		e.write(rulesSetting.Change("", &r, revision))
 		e.note(audit.Entry{Action: audit.RulesChanged})
 		now = r
 		return nil
@@ -120,10 +120,10 @@ type NewInvitation struct {
 	answers *Request // nil: it answers none
 }
 
-// settingOf is where the invitation of a code is. The code itself is stored nowhere.
-func settingOf(code string) string {
+// invitationKey is where the invitation of a code is. The code itself is stored nowhere.
+func invitationKey(code string) string {
 	sum := sha256.Sum256(append([]byte("invitation "), secretOfCode(code)...))
-	return invitationSetting + base64.RawURLEncoding.EncodeToString(sum[:24])
+	return base64.RawURLEncoding.EncodeToString(sum[:24])
 }
 
 // Invite makes an invitation, and gives its code. Whoever looks after nothing may have a few open ones, to no group.
@@ -153,7 +153,7 @@ func (s *People) Invite(ctx context.Context, by Actor, n NewInvitation) (made *I
 		if err := e.mayInvite(made, &r); err != nil {
 			return err
 		}
-		e.set(settingOf(code), record.Encode(made), 0)
+		e.write(invitationSetting.Change(invitationKey(code), made, 0))
 		if n.answers != nil {
 			e.note(audit.Entry{Action: audit.RequestApproved, Detail: n.answers.Title})
 		} else {
@@ -174,13 +174,10 @@ func (e *edit) groupsExist(ids []string) error {
 }
 
 func eachInvitation(v catalog.View, visit func(*Invitation) error) error {
-	return v.EachSetting(invitationSetting, func(s catalog.Setting) error {
-		i, err := record.Decode[Invitation](s.Value, s.Name)
-		if err != nil {
-			return err
-		}
-		i.setting, i.revision = s.Name, s.Revision
-		return visit(i)
+	return invitationSetting.Scan(v, "", func(row db.Row[Invitation]) error {
+		row.Value.key = row.Key
+		row.Value.revision = row.Revision
+		return visit(row.Value)
 	})
 }
 
@@ -222,7 +219,7 @@ func (s *People) Revoke(ctx context.Context, by Actor, invitationID string) erro
 		case found.UsedBy != "":
 			return refuse(InvitationUsed, "the invitation was used already")
 		}
-		e.set(found.setting, nil, found.revision)
+		e.write(invitationSetting.Change(found.key, nil, found.revision))
 		e.note(audit.Entry{Action: audit.InvitationRevoked, Detail: found.Note})
 		return nil
 	})
@@ -248,7 +245,7 @@ func (s *People) RecoveryLink(
 		}
 		if len(open) >= maxRecoveryLinks {
 			oldest := open[len(open)-1]
-			e.set(oldest.setting, nil, oldest.revision)
+			e.write(invitationSetting.Change(oldest.key, nil, oldest.revision))
 		}
 		made = &Invitation{ID: newID(), Created: e.now, Ends: e.now.Add(linkLasts), By: by, Person: p.ID}
 		if p.Password != nil && p.Password.Changed.After(e.now) { // by a clock that was ahead: see hasLapsed
@@ -263,7 +260,7 @@ func (s *People) RecoveryLink(
 			e.noteRecoveryKeyUse(p)
 		}
 		e.savePerson(p) // a change of her credentials at the same time conflicts, and then ends this link too
-		e.set(settingOf(code), record.Encode(made), 0)
+		e.write(invitationSetting.Change(invitationKey(code), made, 0))
 		e.note(audit.Entry{Action: audit.RecoveryLink, Person: p.ID, Name: p.Name})
 		return nil
 	})
@@ -280,7 +277,7 @@ func (s *People) Invitation(ctx context.Context, code string) (*Invitation, erro
 }
 
 func invitationOf(v catalog.View, code string, now time.Time) (*Invitation, error) {
-	i, revision, err := load[Invitation](v, settingOf(code))
+	i, revision, err := load(v, invitationSetting, invitationKey(code))
 	switch {
 	case errors.Is(err, ErrNotFound):
 		return nil, refuse(InvitationUnknown, "there is no such link: it was revoked, or not copied as a whole")
@@ -298,7 +295,7 @@ func invitationOf(v catalog.View, code string, now time.Time) (*Invitation, erro
 	if lapsed {
 		return nil, refuse(InvitationLapsed, "this link is no longer valid: ask for another one")
 	}
-	i.setting, i.revision = settingOf(code), revision
+	i.key, i.revision = invitationKey(code), revision
 	return i, nil
 }
 
@@ -310,7 +307,7 @@ func (e *edit) use(code, personID string) (*Invitation, error) {
 	}
 	i.UsedBy = personID
 	i.Box = nil
-	e.set(i.setting, record.Encode(i), i.revision)
+	e.write(invitationSetting.Change(i.key, i, i.revision))
 	return i, nil
 }
 
@@ -412,8 +409,8 @@ func (s *People) forgetInvitations(ctx context.Context) error {
 		if now.Sub(i.Ends) < invitationKept {
 			return nil
 		}
-		_, err := s.o.Catalog.SetSetting(ctx, catalog.SettingChange{Name: i.setting, Expected: &i.revision})
-		if errors.Is(err, catalog.ErrConflict) {
+		_, err := s.o.Catalog.SetSetting(ctx, invitationSetting.Change(i.key, nil, i.revision))
+		if db.IsConflict(err) {
 			return nil
 		}
 		return err

@@ -168,7 +168,7 @@ const maxRecoveryLinks = 20
 // recoveryLinks lists the open links for a person, the latest first.
 func (e *edit) recoveryLinks(p *Person) (open []*Invitation, err error) {
 	err = eachInvitation(e.View, func(i *Invitation) error {
-		if _, changed := e.settings[i.setting]; i.Person == p.ID && i.isOpen(e.now) && !changed {
+		if _, changed := e.settings[invitationSetting.Prefix+i.key]; i.Person == p.ID && i.isOpen(e.now) && !changed {
 			open = append(open, i)
 		}
 		return nil
@@ -182,7 +182,7 @@ func (e *edit) dropRecoveryLinks(p *Person, chosen func(*Invitation) bool) error
 	open, err := e.recoveryLinks(p)
 	open = slices.DeleteFunc(open, func(i *Invitation) bool { return !chosen(i) })
 	for _, i := range open[:min(len(open), 2*maxRecoveryLinks)] {
-		e.set(i.setting, nil, i.revision)
+		e.write(invitationSetting.Change(i.key, nil, i.revision))
 	}
 	return err
 }

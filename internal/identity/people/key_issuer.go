@@ -11,11 +11,11 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
-// keyIssuerSetting begins the names of keyIssuer records. They need format 5.
-const keyIssuerSetting = catalog.PeopleSettings + "key-issuer/"
+// keyIssuerSetting holds the issuers of access keys, by issuerKey. It needs format 5.
+var keyIssuerSetting = db.Setting[keyIssuer]{Prefix: catalog.PeopleSettings + "key-issuer/"}
 
 // keyIssuer says who knows the secret of an access key for an account that is not her own. The key signs only while she
 // manages the group of that account, or is an administrator.
@@ -25,10 +25,10 @@ type keyIssuer struct {
 	Group  string `json:"group,omitempty"`
 }
 
-// issuerSettingOf hashes the id of a key, which may be as long as a setting's whole name.
-func issuerSettingOf(keyID string) string {
+// issuerKey hashes the id of a key, which may be as long as a setting's whole name.
+func issuerKey(keyID string) string {
 	sum := sha256.Sum256([]byte(keyID))
-	return keyIssuerSetting + hex.EncodeToString(sum[:16])
+	return hex.EncodeToString(sum[:16])
 }
 
 // withIssuer adds the record of who is told the secret to a change of a key, or deletes the one of before. A zero
@@ -40,7 +40,7 @@ func (s *People) withIssuer(
 	if !hasFormat(v, format.Five) || s.o.Gateway {
 		return c, nil
 	}
-	name := issuerSettingOf(keyID)
+	name := keyIssuerSetting.Prefix + issuerKey(keyID)
 	if by.Person != "" && account.ID != (id.Account{}) {
 		whose, err := s.ownerOfAccount(ctx, v, account)
 		if err != nil {
@@ -48,7 +48,7 @@ func (s *People) withIssuer(
 		}
 		if whose.Person != by.Person {
 			return c.With(catalog.SettingChange{
-				Name: name, Value: record.Encode(&keyIssuer{keyID, by.Person, whose.Group}),
+				Name: name, Value: db.Encode(&keyIssuer{keyID, by.Person, whose.Group}),
 			}), nil
 		}
 	}
@@ -60,7 +60,7 @@ func (s *People) withIssuer(
 
 // keyHasLapsed is for catalog.Client.SetKeyCheck.
 func keyHasLapsed(v catalog.View, keyID string) (bool, error) {
-	issuer, _, err := load[keyIssuer](v, issuerSettingOf(keyID))
+	issuer, _, err := load(v, keyIssuerSetting, issuerKey(keyID))
 	if errors.Is(err, ErrNotFound) {
 		return false, nil
 	}
@@ -114,10 +114,10 @@ func (s *People) accessKeyGrants(_ context.Context, p *Person) (all []Grant, _ e
 		}
 		page.After = next
 	}
-	err := v.EachSetting(keyIssuerSetting, func(setting catalog.Setting) error {
-		issuer, err := record.Decode[keyIssuer](setting.Value, setting.Name)
-		if err != nil || issuer.Person != p.ID {
-			return err
+	err := keyIssuerSetting.Scan(v, "", func(row db.Row[keyIssuer]) error {
+		issuer := row.Value
+		if issuer.Person != p.ID {
+			return nil
 		}
 		k, err := v.AccessKey(issuer.Key)
 		if err != nil {

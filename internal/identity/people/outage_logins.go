@@ -11,7 +11,7 @@ import (
 
 	"grange/internal/lib/quorum"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // maxOutageSessions bounds the sessions of all people that a node keeps in memory.
@@ -139,10 +139,10 @@ func (s *People) useCodeInOutage(ctx context.Context, personID string, step uint
 	b, err := s.o.Store.Bucket(ctx, Bucket)
 	var last *usedCode
 	if err == nil {
-		items := record.Partition{Store: s.o.Store, Bucket: b, Key: personPartition(personID)}
-		last, _, err = record.Read[usedCode](ctx, items, "code")
+		items := db.Partition{Store: s.o.Store, Bucket: b, Key: personPartition(personID)}
+		last, err = usedCodeTable.Get(ctx, items, "")
 	}
-	if err != nil && !errors.Is(err, record.ErrNotFound) && !errors.Is(err, store.ErrNoBucket) {
+	if err != nil && !errors.Is(err, db.ErrNotFound) && !errors.Is(err, store.ErrNoBucket) {
 		return false, err
 	}
 	if last != nil && step <= last.Step {

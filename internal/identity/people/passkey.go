@@ -19,7 +19,7 @@ import (
 	"grange/internal/identity/audit"
 	"grange/internal/lib/quorum"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Passkey is a key that a device keeps for a person, and uses when she shows that it is she (WebAuthn). It replaces
@@ -81,7 +81,7 @@ type secretRecord struct {
 	Secret []byte `json:"secret"`
 }
 
-const challengeSetting = catalog.PeopleSettings + "challenge-key"
+var challengeSetting = db.Setting[secretRecord]{Prefix: catalog.PeopleSettings + "challenge-key"}
 
 // Purposes of the secret of all nodes.
 const (
@@ -102,19 +102,16 @@ func (s *People) sharedKey(ctx context.Context, purpose string) ([]byte, error) 
 	if quorum.IsStale(ctx) {
 		return s.outage.key(ctx, purpose), nil
 	}
-	k := &secretRecord{random(32)}
-	_, err = s.o.Catalog.SetSetting(ctx, catalog.SettingChange{
-		Name: challengeSetting, Value: record.Encode(k), Expected: new(uint64(0)),
-	})
-	if errors.Is(err, catalog.ErrConflict) {
-		return s.sharedKey(ctx, purpose) // another node was first
+	k, err := challengeSetting.GetOrCreate(ctx, s.o.Catalog, "", &secretRecord{random(32)})
+	if err != nil {
+		return nil, fmt.Errorf("create the secret of all nodes: %w", err)
 	}
-	return wrappingKey(k.Secret, purpose), err
+	return wrappingKey(k.Secret, purpose), nil
 }
 
 // sharedKeyIn is sharedKey for what can only be sealed already: without a secret it is ErrNotFound.
 func sharedKeyIn(v catalog.View, purpose string) ([]byte, error) {
-	k, _, err := load[secretRecord](v, challengeSetting)
+	k, _, err := load(v, challengeSetting, "")
 	if err != nil {
 		return nil, err
 	}
@@ -277,24 +274,23 @@ func (s *People) answered(ctx context.Context, p *Person, asked string) error {
 	if quorum.IsStale(ctx) {
 		return s.outage.useChallenge(asked, s.o.Now())
 	}
-	const prefix = "challenge/"
 	items, err := s.itemsOf(ctx, p.ID)
 	if err != nil {
 		return err
 	}
 	now, sum := s.o.Now(), sha256.Sum256([]byte(asked))
-	key := prefix + base64.RawURLEncoding.EncodeToString(sum[:])
-	writes := []store.ItemWrite{record.Put(key, &usedChallenge{now}, record.AsRead(0))}
-	err = record.Each(ctx, items, prefix, func(old string, one *usedChallenge) error {
+	key := base64.RawURLEncoding.EncodeToString(sum[:])
+	writes := []store.ItemWrite{challengeTable.Write(key, &usedChallenge{now}, db.IfRevision(0))}
+	err = challengeTable.Scan(ctx, items, "", func(old string, one *usedChallenge) error {
 		if now.Sub(one.At) > 2*challengeLasts && old != key {
-			writes = append(writes, forget(old))
+			writes = append(writes, challengeTable.Write(old, nil, item.Condition{}))
 		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	err = items.Change(ctx, writes[:min(len(writes), item.WritesMax)]...)
+	err = items.Commit(ctx, writes[:min(len(writes), item.WritesMax)]...)
 	if errors.Is(err, store.ErrPrecondition) {
 		return ErrRefused
 	}

@@ -13,7 +13,7 @@ import (
 	"grange/internal/identity/password"
 	"grange/internal/lib/id"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Options are the parts of People. The first four are needed.
@@ -345,7 +345,7 @@ func (s *People) Page(
 		return nil, "", err
 	}
 	for from := after; ; {
-		p := catalog.Page{Prefix: nameSetting + prefix, After: nameSetting + from}
+		p := catalog.Page{Prefix: nameSetting.Prefix + prefix, After: nameSetting.Prefix + from}
 		if from == "" {
 			p.After = ""
 		}
@@ -354,8 +354,8 @@ func (s *People) Page(
 			return nil, "", err
 		}
 		for _, setting := range names {
-			name := strings.TrimPrefix(setting.Name, nameSetting)
-			o, err := record.Decode[owner](setting.Value, setting.Name)
+			name := strings.TrimPrefix(setting.Name, nameSetting.Prefix)
+			o, err := db.Decode[owner](setting.Value, setting.Name)
 			if err != nil {
 				return nil, "", err
 			}
@@ -374,7 +374,7 @@ func (s *People) Page(
 		if more == "" {
 			return page, "", nil
 		}
-		from = strings.TrimPrefix(more, nameSetting)
+		from = strings.TrimPrefix(more, nameSetting.Prefix)
 	}
 }
 
@@ -388,12 +388,8 @@ func (s *People) People(ctx context.Context, visit func(*Person) error) error {
 }
 
 func eachPerson(v catalog.View, visit func(*Person) error) error {
-	return v.EachSetting(personSetting, func(setting catalog.Setting) error {
-		p, err := record.Decode[Person](setting.Value, setting.Name)
-		if err != nil {
-			return err
-		}
-		p.revision = setting.Revision
-		return visit(p)
+	return personSetting.Scan(v, "", func(row db.Row[Person]) error {
+		row.Value.revision = row.Revision
+		return visit(row.Value)
 	})
 }

@@ -11,31 +11,31 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // The settings; see the package comment.
-const (
-	personSetting     = catalog.PeopleSettings + "person/"
-	groupSetting      = catalog.PeopleSettings + "group/"
-	nameSetting       = catalog.PeopleSettings + "name/"
-	memberSetting     = catalog.PeopleSettings + "member/"
-	invitationSetting = catalog.PeopleSettings + "invitation/"
-	numbersSetting    = catalog.PeopleSettings + "numbers"
-	// changedSetting is written with every change, so that its revision tells whether there was one.
-	changedSetting = catalog.PeopleSettings + "changed"
-	rulesSetting   = catalog.PeopleSettings + "rules"
-	// associationSetting is the AssociationKey.
-	associationSetting = catalog.PeopleSettings + "recovery-key"
+var (
+	personSetting      = db.Setting[Person]{Prefix: catalog.PeopleSettings + "person/"}
+	groupSetting       = db.Setting[Group]{Prefix: catalog.PeopleSettings + "group/"}
+	nameSetting        = db.Setting[owner]{Prefix: catalog.PeopleSettings + "name/"}
+	memberSetting      = db.Setting[membership]{Prefix: catalog.PeopleSettings + "member/"}
+	invitationSetting  = db.Setting[Invitation]{Prefix: catalog.PeopleSettings + "invitation/"}
+	numbersSetting     = db.Setting[numbers]{Prefix: catalog.PeopleSettings + "numbers"}
+	rulesSetting       = db.Setting[Rules]{Prefix: catalog.PeopleSettings + "rules"}
+	associationSetting = db.Setting[AssociationKey]{Prefix: catalog.PeopleSettings + "recovery-key"}
 )
 
-// load reads a record; ErrNotFound when there is none.
-func load[T any](v catalog.View, setting string) (*T, uint64, error) {
-	one, revision, err := record.Setting[T](v, setting)
-	if errors.Is(err, record.ErrNotFound) {
+// changedSetting is written with every change, so that its revision tells whether there was one.
+const changedSetting = catalog.PeopleSettings + "changed"
+
+// load reads a setting and its revision. A missing one is this package's ErrNotFound.
+func load[T any](v catalog.View, setting db.Setting[T], key string) (*T, uint64, error) {
+	row, err := setting.GetRow(v, key)
+	if errors.Is(err, db.ErrNotFound) {
 		err = ErrNotFound
 	}
-	return one, revision, err
+	return row.Value, row.Revision, err
 }
 
 // HasFormat tells whether the cluster may store what needs a format, as far as this node knows.
@@ -56,7 +56,7 @@ func loadPerson(v catalog.View, personID string) (*Person, error) {
 	if !isID(personID) {
 		return nil, ErrNotFound
 	}
-	p, revision, err := load[Person](v, personSetting+personID)
+	p, revision, err := load(v, personSetting, personID)
 	if err == nil {
 		p.revision = revision
 	}
@@ -67,7 +67,7 @@ func loadGroup(v catalog.View, groupID string) (*Group, error) {
 	if !isID(groupID) && groupID != Administrators {
 		return nil, ErrNotFound
 	}
-	g, revision, err := load[Group](v, groupSetting+groupID)
+	g, revision, err := load(v, groupSetting, groupID)
 	if err == nil {
 		g.revision = revision
 	}
@@ -94,7 +94,7 @@ func ownerOf(v catalog.View, name string) (*owner, error) {
 	if checkName(name) != nil {
 		return nil, ErrNotFound
 	}
-	o, _, err := load[owner](v, nameSetting+name)
+	o, _, err := load(v, nameSetting, name)
 	return o, err
 }
 
@@ -112,16 +112,14 @@ type edit struct {
 	now             time.Time
 }
 
-// set notes that a setting is to be written, in place of what was noted before. It must have the revision then.
-func (e *edit) set(name string, value []byte, revision uint64) {
-	e.settings[name] = catalog.SettingChange{Name: name, Value: value, Expected: &revision}
-}
+// write adds a change to the batch, in place of an earlier one to the same setting.
+func (e *edit) write(change catalog.SettingChange) { e.settings[change.Name] = change }
 
-func (e *edit) savePerson(p *Person) { e.set(personSetting+p.ID, record.Encode(p), p.revision) }
+func (e *edit) savePerson(p *Person) { e.write(personSetting.Change(p.ID, p, p.revision)) }
 
 func (e *edit) saveGroup(g *Group) {
 	e.groups[g.ID] = g
-	e.set(groupSetting+g.ID, record.Encode(g), g.revision)
+	e.write(groupSetting.Change(g.ID, g, g.revision))
 }
 
 func (e *edit) group(groupID string) (*Group, error) {
@@ -156,7 +154,7 @@ func (e *edit) claim(name string, o owner) error {
 	case !errors.Is(err, ErrNotFound):
 		return err
 	}
-	e.set(nameSetting+name, record.Encode(&o), 0)
+	e.write(nameSetting.Change(name, &o, 0))
 	return nil
 }
 
@@ -171,7 +169,7 @@ const firstNumber = 70_000
 // next draws a number that nobody had.
 func (e *edit) next() (uint32, error) {
 	if e.numbers == nil {
-		n, revision, err := load[numbers](e.View, numbersSetting)
+		n, revision, err := load(e.View, numbersSetting, "")
 		if errors.Is(err, ErrNotFound) {
 			n = &numbers{Last: firstNumber}
 		} else if err != nil {
@@ -180,12 +178,9 @@ func (e *edit) next() (uint32, error) {
 		e.numbers, e.numbersRevision = n, revision
 	}
 	e.numbers.Last++
-	e.set(numbersSetting, record.Encode(e.numbers), e.numbersRevision)
+	e.write(numbersSetting.Change("", e.numbers, e.numbersRevision))
 	return e.numbers.Last, nil
 }
-
-// changesAtMost is how often a change is tried again that others came before.
-const changesAtMost = 20
 
 // change reads, lets f decide and note what to write, and writes it, with its entries in the journal. f may be called
 // several times.
@@ -196,7 +191,7 @@ func (s *People) change(ctx context.Context, by Actor, f func(*edit) error) erro
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	for attempt := 1; ; attempt++ {
+	return db.Retry(ctx, func() error {
 		v, err := s.o.Catalog.Read(ctx)
 		if err != nil {
 			return err
@@ -208,15 +203,13 @@ func (s *People) change(ctx context.Context, by Actor, f func(*edit) error) erro
 		if err := f(e); err != nil {
 			return err
 		}
-		e.settings[changedSetting] = catalog.SettingChange{Name: changedSetting, Value: []byte("1")}
+		e.write(catalog.SettingChange{Name: changedSetting, Value: []byte("1")})
 		for _, name := range slices.Sorted(maps.Keys(e.settings)) {
 			e.batch.Set(e.settings[name])
 		}
 		_, err = s.o.Catalog.Change(ctx, &e.batch)
-		if !errors.Is(err, catalog.ErrConflict) || attempt == changesAtMost {
-			return err
-		}
-	}
+		return err
+	})
 }
 
 // changePerson changes one person.
@@ -262,4 +255,4 @@ func isID(s string) bool {
 var SettingPrefixes = []string{catalog.PeopleSettings, audit.SettingPrefix}
 
 // IsPersonSetting reports whether a setting is the record of a person.
-func IsPersonSetting(name string) bool { return strings.HasPrefix(name, personSetting) }
+func IsPersonSetting(name string) bool { return strings.HasPrefix(name, personSetting.Prefix) }

@@ -51,7 +51,7 @@ type RecoveryKeyStatus struct {
 // RecoveryKeyStatus reads this node's replica, so the caller has just read the person. p is nil for somebody new.
 func (s *People) RecoveryKeyStatus(p *Person) (RecoveryKeyStatus, error) {
 	v := s.o.Catalog.View()
-	k, _, err := load[AssociationKey](v, associationSetting)
+	k, _, err := load(v, associationSetting, "")
 	if errors.Is(err, ErrNotFound) {
 		return RecoveryKeyStatus{}, nil
 	}
@@ -90,7 +90,7 @@ func (s *People) AnswerRecoveryKey(ctx context.Context, one *Session, by Actor, 
 }
 
 func (e *edit) answerRecoveryKey(p *Person, private []byte, answer RecoveryKeyAnswer) error {
-	k, _, err := load[AssociationKey](e.View, associationSetting)
+	k, _, err := load(e.View, associationSetting, "")
 	if err != nil {
 		return err
 	}

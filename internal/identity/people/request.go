@@ -14,7 +14,7 @@ import (
 
 	"grange/internal/identity/audit"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Request is what a stranger says who would like to become a member. Somebody here answers it with an invitation, or
@@ -42,6 +42,10 @@ const (
 	requestsKept = 90 * 24 * time.Hour
 	wordsMax     = 1000 // characters
 )
+
+var requestTable = db.Table[Request]{
+	Expired: func(r *Request, now time.Time) bool { return now.Sub(r.Created) >= requestsKept },
+}
 
 func requestKey(i int) string { return fmt.Sprintf("%03d", i) }
 
@@ -80,28 +84,28 @@ func (s *People) Ask(ctx context.Context, client netip.Addr, n NewRequest) error
 	if !s.throttle.admitMembershipRequest(client) {
 		return refuse(RequestLimit, "there were several requests from this address: try again in an hour")
 	}
-	items, err := s.items(ctx, requestsPartition)
+	items, err := s.partition(ctx, requestsPartition)
 	if err != nil {
 		return err
 	}
 	one := &Request{ID: newID(), Created: s.o.Now().UTC().Truncate(time.Second), NewRequest: n}
-	for range changesAtMost {
+	err = db.Retry(ctx, func() error {
 		key, err := freeKey(ctx, items)
 		if err != nil {
 			return err
 		}
-		err = items.Change(ctx, record.Put(key, one, record.AsRead(0)))
-		if !errors.Is(err, store.ErrPrecondition) { // somebody else took the key
-			return err
-		}
+		return items.Commit(ctx, requestTable.Write(key, one, db.IfRevision(0)))
+	})
+	if errors.Is(err, db.ErrContention) {
+		return refuse(RequestLimit, "many ask at this moment: try again later")
 	}
-	return refuse(RequestLimit, "many ask at this moment: try again later")
+	return err
 }
 
 // freeKey finds a key that no open request has.
-func freeKey(ctx context.Context, items record.Partition) (string, error) {
+func freeKey(ctx context.Context, items db.Partition) (string, error) {
 	taken := map[string]bool{}
-	err := record.Each(ctx, items, "", func(key string, _ *Request) error {
+	err := requestTable.Scan(ctx, items, "", func(key string, _ *Request) error {
 		taken[key] = true
 		return nil
 	})
@@ -118,11 +122,11 @@ func freeKey(ctx context.Context, items record.Partition) (string, error) {
 
 // Requests lists those that nobody has answered, the latest first.
 func (s *People) Requests(ctx context.Context) (all []*Request, err error) {
-	items, err := s.items(ctx, requestsPartition)
+	items, err := s.partition(ctx, requestsPartition)
 	if err != nil {
 		return nil, err
 	}
-	err = record.Each(ctx, items, "", func(key string, one *Request) error {
+	err = requestTable.Scan(ctx, items, "", func(key string, one *Request) error {
 		one.key = key
 		all = append(all, one)
 		return nil
@@ -178,23 +182,16 @@ func (s *People) request(ctx context.Context, requestID string) (*Request, error
 
 // endRequest deletes a request; ErrNotFound when somebody else did.
 func (s *People) endRequest(ctx context.Context, one *Request) error {
-	items, err := s.items(ctx, requestsPartition)
+	items, err := s.partition(ctx, requestsPartition)
 	if err != nil {
 		return err
 	}
-	now, revision, err := record.Read[Request](ctx, items, one.key)
-	if errors.Is(err, record.ErrNotFound) || err == nil && now.ID != one.ID {
-		return ErrNotFound
-	}
-	if err != nil {
-		return err
-	}
-	gone := forget(one.key)
-	gone.Condition = record.AsRead(revision)
-	err = items.Change(ctx, gone)
-	if errors.Is(err, store.ErrPrecondition) {
-		return ErrNotFound
-	}
+	_, err = requestTable.Upsert(ctx, items, one.key, func(stored *Request, exists bool) error {
+		if !exists || stored.ID != one.ID {
+			return ErrNotFound
+		}
+		return db.DeleteRow
+	})
 	return err
 }
 
@@ -203,17 +200,12 @@ func (s *People) forgetRequests(ctx context.Context) error {
 	if _, err := s.o.Store.Bucket(ctx, Bucket); errors.Is(err, store.ErrNoBucket) {
 		return nil // reading would make it, and a store that nobody uses yet stays empty
 	}
-	all, err := s.Requests(ctx)
+	items, err := s.partition(ctx, requestsPartition)
 	if err != nil {
 		return err
 	}
-	for _, one := range all {
-		if s.o.Now().Sub(one.Created) < requestsKept {
-			continue
-		}
-		if err := s.endRequest(ctx, one); err != nil && !errors.Is(err, ErrNotFound) {
-			return err
-		}
+	if err := requestTable.DeleteExpired(ctx, items, s.o.Now()); err != nil {
+		return fmt.Errorf("delete old membership requests: %w", err)
 	}
 	return nil
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"grange/internal/identity/audit"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Reset is where somebody gets a link for a new password. Whoever reads that mailbox can take her account, though not
@@ -47,7 +47,7 @@ func (s *People) ResetProof(ctx context.Context, p *Person, address string) (str
 	if a, err := mail.ParseAddress(address); err != nil || a.Address != address || len(address) > textMax {
 		return "", refuse(EmailInvalid, "this is no mail address")
 	}
-	return s.SealAt(ctx, record.Encode(&resetProof{p.ID, p.Epoch, address, s.o.Now().Add(resetLasts)}))
+	return s.SealAt(ctx, db.Encode(&resetProof{p.ID, p.Epoch, address, s.o.Now().Add(resetLasts)}))
 }
 
 // SetResetAddress has links for who acts go to the address of a ResetProof; with "", nowhere.
@@ -81,7 +81,7 @@ func (s *People) setResetAddress(ctx context.Context, by Actor, personID string,
 func (s *People) openProof(ctx context.Context, text string) (proof *resetProof, err error) {
 	raw, err := s.OpenAt(ctx, text)
 	if err == nil {
-		proof, err = record.Decode[resetProof](raw, "proof")
+		proof, err = db.Decode[resetProof](raw, "proof")
 	}
 	if err != nil {
 		return nil, refuse(InvitationUnknown, "was the link copied as a whole?")
@@ -110,9 +110,9 @@ func (s *People) ResetLink(ctx context.Context, a Attempt) (p *Person, code stri
 		}
 		p.Reset = &Reset{p.Reset.Address, e.now}
 		e.savePerson(p)
-		e.set(settingOf(code), record.Encode(&Invitation{
+		e.write(invitationSetting.Change(invitationKey(code), &Invitation{
 			ID: newID(), Created: e.now, Ends: e.now.Add(resetLasts), By: by, Person: p.ID, Mailed: p.resetMark(),
-		}), 0)
+		}, 0))
 		e.note(audit.Entry{Action: audit.RecoveryLink, Person: p.ID, Name: p.Name})
 		return nil
 	})

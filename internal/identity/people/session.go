@@ -14,7 +14,7 @@ import (
 	"grange/internal/identity/audit"
 	"grange/internal/lib/quorum"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
@@ -94,8 +94,6 @@ func (s *Session) holds(p *Person, now time.Time) bool {
 	return p.State == Active && s.Epoch == p.Epoch && now.Before(s.Ends())
 }
 
-func sessionKey(sessionID string) string { return "session/" + sessionID }
-
 // begin begins a session, and ends the oldest ones of a person who has too many.
 func (s *People) begin(
 	ctx context.Context, p *Person, private []byte, agent string, pending bool, by ...Method,
@@ -117,22 +115,22 @@ func (s *People) begin(
 	if err != nil {
 		return nil, err
 	}
-	writes := []store.ItemWrite{record.Put(sessionKey(n.ID), n, record.AsRead(0))}
+	writes := []store.ItemWrite{sessionTable.Write(n.ID, n, db.IfRevision(0))}
 	all, err := sessions(ctx, items, p)
 	if err != nil {
 		return nil, err
 	}
 	for i, old := range all { // the latest first
 		if !old.holds(p, now) || i >= sessionsMax-1 {
-			writes = append(writes, forget(sessionKey(old.ID)))
+			writes = append(writes, sessionTable.Write(old.ID, nil, item.Condition{}))
 		}
 	}
-	return n, items.Change(ctx, writes...)
+	return n, items.Commit(ctx, writes...)
 }
 
 // sessions lists those of a person that are stored, the latest first.
-func sessions(ctx context.Context, items record.Partition, p *Person) (all []*Session, err error) {
-	err = record.Each(ctx, items, sessionKey(""), func(_ string, one *Session) error {
+func sessions(ctx context.Context, items db.Partition, p *Person) (all []*Session, err error) {
+	err = sessionTable.Scan(ctx, items, "", func(_ string, one *Session) error {
 		one.Person = p
 		all = append(all, one)
 		return nil
@@ -206,16 +204,18 @@ func (s *People) find(ctx context.Context, request *store.Store, personID, sessi
 	if err != nil {
 		return nil, err
 	}
-	found, revision, err := s.readSession(ctx, request, personID, sessionID)
+	row, err := s.readSession(ctx, request, personID, sessionID)
 	switch {
-	case errors.Is(err, record.ErrNotFound), errors.Is(err, store.ErrNoBucket):
+	case errors.Is(err, db.ErrNotFound), errors.Is(err, store.ErrNoBucket):
 		return nil, ErrRefused
 	case err != nil:
 		return nil, err
-	case !found.holds(p, s.o.Now()):
+	case !row.Value.holds(p, s.o.Now()):
 		return nil, ErrRefused
 	}
-	found.Person, found.revision = p, revision
+	found := row.Value
+	found.Person = p
+	found.revision = row.Revision
 	if found.Pending {
 		return found, ErrCodeNeeded
 	}
@@ -225,18 +225,18 @@ func (s *People) find(ctx context.Context, request *store.Store, personID, sessi
 // readSession reads a stored session and its revision, or else one that began in the present outage.
 func (s *People) readSession(
 	ctx context.Context, request *store.Store, personID, sessionID string,
-) (found *Session, revision uint64, err error) {
+) (row db.Row[Session], err error) {
 	b, err := request.Bucket(ctx, Bucket)
 	if err == nil {
-		items := record.Partition{Store: request, Bucket: b, Key: personPartition(personID)}
-		found, revision, err = record.Read[Session](ctx, items, sessionKey(sessionID))
+		items := db.Partition{Store: request, Bucket: b, Key: personPartition(personID)}
+		row, err = sessionTable.GetRow(ctx, items, sessionID)
 	}
-	if errors.Is(err, record.ErrNotFound) || errors.Is(err, store.ErrNoBucket) {
+	if errors.Is(err, db.ErrNotFound) || errors.Is(err, store.ErrNoBucket) {
 		if one := s.outage.session(ctx, personID, sessionID); one != nil {
-			return one, 0, nil
+			return db.Row[Session]{Value: one}, nil
 		}
 	}
-	return found, revision, err
+	return row, err
 }
 
 // ByLogin finds the session of a person that other programs know by the name of its login. It is ErrRefused when there
@@ -271,10 +271,14 @@ func (s *People) Renew(ctx context.Context, old, one *Session) error {
 	}
 	if one.Pending {
 		one.Renews = old.ID
-		return items.Change(ctx, record.Put(sessionKey(one.ID), one, item.Condition{}))
+		return sessionTable.Set(ctx, items, one.ID, one)
 	}
 	one.Login = old.Login
-	return items.Change(ctx, record.Put(sessionKey(one.ID), one, item.Condition{}), forget(sessionKey(old.ID)))
+	return db.Transact(ctx, items, func(tx *db.Txn) error {
+		sessionTable.Put(tx, one.ID, one)
+		sessionTable.Delete(tx, old.ID)
+		return nil
+	})
 }
 
 // renewed finishes what Renew began while the second factor was missing.
@@ -286,8 +290,8 @@ func (s *People) renewed(ctx context.Context, pending, one *Session) error {
 	if err != nil {
 		return err
 	}
-	old, _, err := record.Read[Session](ctx, items, sessionKey(pending.Renews))
-	if errors.Is(err, record.ErrNotFound) {
+	old, err := sessionTable.Get(ctx, items, pending.Renews)
+	if errors.Is(err, db.ErrNotFound) {
 		return nil // she has logged out meanwhile
 	}
 	if err != nil {
@@ -314,7 +318,7 @@ func (s *People) seen(ctx context.Context, one *Session) {
 	}
 	now := *one
 	now.Seen = s.o.Now().UTC().Truncate(time.Second)
-	_ = items.Change(ctx, record.Put(sessionKey(one.ID), &now, record.AsRead(one.revision)))
+	_ = items.Commit(ctx, sessionTable.Write(one.ID, &now, db.IfRevision(one.revision)))
 }
 
 // EndSession logs a person out in one browser, on all nodes.
@@ -326,7 +330,7 @@ func (s *People) EndSession(ctx context.Context, personID, sessionID string) err
 	if err != nil {
 		return err
 	}
-	err = items.Change(ctx, forget(sessionKey(sessionID)))
+	err = sessionTable.Set(ctx, items, sessionID, nil)
 	if err == nil {
 		s.tellEnded(personID)
 	}

@@ -3,7 +3,6 @@ package people
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"image/png"
 	"strings"
@@ -15,8 +14,6 @@ import (
 
 	"grange/internal/identity/audit"
 	"grange/internal/lib/quorum"
-	"grange/internal/store"
-	"grange/internal/store/record"
 )
 
 // TOTP is a second factor: codes that an app makes from a secret and the time (RFC 6238).
@@ -128,16 +125,14 @@ func (s *People) opensWithCode(ctx context.Context, p *Person, code string) (boo
 	if err != nil {
 		return false, err
 	}
-	last, revision, err := record.Read[usedCode](ctx, items, "code")
-	if err != nil && !errors.Is(err, record.ErrNotFound) {
-		return false, err
+	isFresh := false
+	_, err = usedCodeTable.Upsert(ctx, items, "", func(last *usedCode, _ bool) error {
+		isFresh = step > last.Step
+		last.Step = max(last.Step, step)
+		return nil
+	})
+	if err != nil {
+		return false, fmt.Errorf("mark the TOTP code as used: %w", err)
 	}
-	if last != nil && step <= last.Step {
-		return false, nil
-	}
-	err = items.Change(ctx, record.Put("code", &usedCode{step}, record.AsRead(revision)))
-	if errors.Is(err, store.ErrPrecondition) {
-		return false, nil // it was used at this very moment
-	}
-	return err == nil, err
+	return isFresh, nil
 }
