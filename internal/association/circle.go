@@ -10,12 +10,15 @@ import (
 	"grange/internal/identity/people"
 	"grange/internal/lib/phrase"
 	"grange/internal/store/access"
+	"grange/internal/store/db"
+)
+
+var (
+	circleTable = db.Table[Circle]{Prefix: "circle/"} // by group
+	noteTable   = db.Table[Note]{Prefix: "note/"}     // by group, day, id
 )
 
 const (
-	circleKeys = "circle/" // group
-	noteKeys   = "note/"   // group, day, id
-
 	notesMax = 2000 // of a circle
 	// noteBytesMax is what the documents of a circle take together. They count for nobody's quota.
 	noteBytesMax = 1 << 30
@@ -44,13 +47,13 @@ type Note struct {
 	Withdrawn string `json:"withdrawn,omitempty"`
 }
 
-func (n *Note) key(group string) string { return noteKeys + group + "/" + string(n.Day) + "/" + n.ID }
+func (n *Note) key(group string) string { return group + "/" + string(n.Day) + "/" + n.ID }
 
 // Circles lists them by title.
 func (s *Service) Circles(ctx context.Context) ([]*Circle, error) {
 	return viewed(ctx, s, func(t *Step) (all []*Circle, err error) {
-		err = Each(ctx, t, circleKeys, func(key string, c *Circle) (err error) {
-			if c.Group, err = (people.Snapshot{View: s.Catalog.View()}).Group(key[len(circleKeys):]); err == nil {
+		err = circleTable.Scan(ctx, t, "", func(key string, c *Circle) (err error) {
+			if c.Group, err = (people.Snapshot{View: s.Catalog.View()}).Group(key); err == nil {
 				all = append(all, c)
 			} else if !errors.Is(err, people.ErrNotFound) {
 				return err
@@ -71,8 +74,9 @@ func (s *Settings) Leads(p *people.Person, g *people.Group) bool {
 // after the group can have one of its calendars shown.
 func (s *Service) SetCircle(ctx context.Context, by *people.Person, g *people.Group, c *Circle) error {
 	return s.paced(ctx, by, func(t *Step) error {
-		was, err := Get[Circle](ctx, t, circleKeys+g.ID)
-		switch Put(t, circleKeys+g.ID, c); {
+		was, err := circleTable.Get(ctx, t, g.ID)
+		circleTable.Put(t.Txn, g.ID, c)
+		switch {
 		case err != nil && !errors.Is(err, ErrNotFound):
 			return err
 		case !t.Settings.Leads(by, g):
@@ -87,10 +91,10 @@ func (s *Service) SetCircle(ctx context.Context, by *people.Person, g *people.Gr
 }
 
 func (t *Step) notes(ctx context.Context, group string) (all []*Note, err error) {
-	if _, err := Get[Circle](ctx, t, circleKeys+group); err != nil {
+	if _, err := circleTable.Get(ctx, t, group); err != nil {
 		return nil, err
 	}
-	err = Each(ctx, t, noteKeys+group+"/", func(_ string, n *Note) error {
+	err = noteTable.Scan(ctx, t, group+"/", func(_ string, n *Note) error {
 		all = append(all, n)
 		return nil
 	})
@@ -132,7 +136,8 @@ func (s *Service) AddNote(ctx context.Context, by *people.Person, group string, 
 		case err != nil || slices.ContainsFunc(all, func(one *Note) bool { return one.ID == n.ID }):
 			return err
 		}
-		if Put(t, n.key(group), &n); n.Document == nil {
+		noteTable.Put(t.Txn, n.key(group), &n)
+		if n.Document == nil {
 			return nil
 		}
 		return t.keepDocument(ctx, *n.Document)
@@ -159,8 +164,9 @@ func (s *Service) WithdrawNote(ctx context.Context, by *people.Person, g *people
 			return ErrDenied
 		}
 		document, n.Document, n.Withdrawn = n.Document, nil, cmp.Or(n.Withdrawn, by.ID)
-		if Put(t, n.key(g.ID), n); document != nil {
-			Put(t, looseKeys+document.ID, &loose{Discarded: true})
+		noteTable.Put(t.Txn, n.key(g.ID), n)
+		if document != nil {
+			looseTable.Put(t.Txn, document.ID, &loose{Discarded: true})
 		}
 		return nil
 	})

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"grange/internal/lib/checksum"
 	"grange/internal/lib/phrase"
 	"grange/internal/store"
+	"grange/internal/store/db"
 )
 
 const (
@@ -22,11 +24,16 @@ const (
 	DocumentMax = 25 << 20
 
 	documentKeys = "documents/" // objects
-	looseKeys    = "loose/"     // document
-	lockedKeys   = "locked/"    // SHA-256
 
 	// looseMax is how long a document can wait for a record that refers to it.
 	looseMax = 24 * time.Hour
+	// discardTimeout bounds Discard, which goes on when its request has ended.
+	discardTimeout = 10 * time.Second
+)
+
+var (
+	looseTable  = db.Table[loose]{Prefix: "loose/"}   // by document
+	lockedTable = db.Table[string]{Prefix: "locked/"} // the id of a document by its SHA-256
 )
 
 // Document is a file that a record refers to: an invoice, signed minutes. Who may see the record may see the file.
@@ -54,11 +61,11 @@ func (s *Service) PutDocument(ctx context.Context, name string, body io.Reader, 
 	defer s.Discard(ctx, d)
 	var first *string
 	err = s.Change(ctx, Affairs, func(t *Step) (err error) {
-		if first, err = Get[string](ctx, t, lockedKeys+d.SHA256); !errors.Is(err, ErrNotFound) {
+		if first, err = lockedTable.Get(ctx, t, d.SHA256); !errors.Is(err, ErrNotFound) {
 			return err
 		}
 		first = &d.ID
-		Put(t, lockedKeys+d.SHA256, first)
+		lockedTable.Put(t.Txn, d.SHA256, first)
 		return t.keepDocument(ctx, d)
 	})
 	if err != nil {
@@ -83,23 +90,25 @@ func (s *Service) retain(ctx context.Context, d Document, until time.Time) error
 }
 
 func (t *Step) keepDocument(ctx context.Context, d Document) error {
-	l, err := Get[loose](ctx, t, looseKeys+d.ID)
+	l, err := looseTable.Get(ctx, t, d.ID)
 	if err != nil || l.Discarded {
 		return cmp.Or(err, ErrNotFound)
 	}
-	Put[loose](t, looseKeys+d.ID, nil)
+	looseTable.Delete(t.Txn, d.ID)
 	return nil
 }
 
 // Discard deletes a document, now or within some days, unless a record has taken it.
 func (s *Service) Discard(ctx context.Context, d Document) {
-	s.afterStep(ctx, func(ctx context.Context) error { return s.discard(ctx, d) })
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), discardTimeout)
+	defer cancel()
+	s.logDeferred(ctx, s.discard(ctx, d))
 }
 
 func (s *Service) discard(ctx context.Context, d Document) error {
 	err := s.Change(ctx, Affairs, func(t *Step) error {
-		_, err := Get[loose](ctx, t, looseKeys+d.ID)
-		Put(t, looseKeys+d.ID, &loose{Discarded: true})
+		_, err := looseTable.Get(ctx, t, d.ID)
+		looseTable.Put(t.Txn, d.ID, &loose{Discarded: true})
 		return err
 	})
 	if errors.Is(err, ErrNotFound) {
@@ -111,17 +120,24 @@ func (s *Service) discard(ctx context.Context, d Document) error {
 	if err != nil {
 		return err
 	}
-	return s.deleteRecord(ctx, looseKeys+d.ID)
+	return s.Change(ctx, Affairs, func(t *Step) error {
+		looseTable.Delete(t.Txn, d.ID)
+		return nil
+	})
 }
 
-func (s *Service) sweepDocuments(ctx context.Context) error {
-	all, err := recordsUnder[loose](ctx, s, looseKeys)
-	for key, l := range all {
+func (s *Service) sweepDocuments(ctx context.Context, affairs db.Partition) error {
+	var failure error
+	err := looseTable.Scan(ctx, affairs, "", func(id string, l *loose) error {
 		if l.Discarded || s.Now().Sub(l.Since) > looseMax {
-			err = cmp.Or(err, s.discard(ctx, Document{ID: key[len(looseKeys):]}))
+			failure = cmp.Or(failure, s.discard(ctx, Document{ID: id}))
 		}
+		return nil
+	})
+	if err := cmp.Or(err, failure); err != nil {
+		return fmt.Errorf("delete unreferenced documents: %w", err)
 	}
-	return err
+	return nil
 }
 
 func (s *Service) putLoose(ctx context.Context, name string, body io.Reader) (Document, error) {
@@ -143,7 +159,7 @@ func (s *Service) putLoose(ctx context.Context, name string, body io.Reader) (Do
 		},
 	}
 	err = s.Change(ctx, Affairs, func(t *Step) error {
-		Put(t, looseKeys+id, &loose{Since: t.Now})
+		looseTable.Put(t.Txn, id, &loose{Since: t.Now})
 		return nil
 	})
 	if err != nil {

@@ -15,12 +15,15 @@ import (
 	"grange/internal/identity/people"
 	"grange/internal/lib/phrase"
 	"grange/internal/store/access"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
+)
+
+var (
+	partyTable  = db.Table[Party]{Prefix: "party/"}     // by id
+	personTable = db.Table[struct{}]{Prefix: "person/"} // an index by person, party
 )
 
 const (
-	partyKeys  = "party/"  // id
-	personKeys = "person/" // person, party
 	// ownMax is for how many parties a person can ask by herself.
 	ownMax = 5
 )
@@ -36,13 +39,13 @@ func NewID() string {
 
 // Party reads one, in a step of Affairs. Who may see it is for the caller to know, as with all that a Step does.
 func (t *Step) Party(ctx context.Context, id string) (*Party, error) {
-	return Get[Party](ctx, t, partyKeys+id)
+	return partyTable.Get(ctx, t, id)
 }
 
 // Parties lists all by name.
 func (t *Step) Parties(ctx context.Context) (all []*Party, err error) {
 	folded := map[*Party]string{}
-	err = Each(ctx, t, partyKeys, func(_ string, p *Party) error {
+	err = partyTable.Scan(ctx, t, "", func(_ string, p *Party) error {
 		all, folded[p] = append(all, p), phrase.Fold(p.Name)
 		return nil
 	})
@@ -54,7 +57,7 @@ func (t *Step) partiesOf(ctx context.Context, personID string) (all []*Party, er
 	if personID == "" {
 		return nil, nil
 	}
-	err = Each(ctx, t, personKeys+personID+"/", func(key string, _ *struct{}) error {
+	err = personTable.Scan(ctx, t, personID+"/", func(key string, _ *struct{}) error {
 		p, err := t.Party(ctx, path.Base(key))
 		all = append(all, p)
 		return err
@@ -71,7 +74,7 @@ func (t *Step) save(ctx context.Context, p *Party) error {
 	was, err := t.Party(ctx, p.ID)
 	if errors.Is(err, ErrNotFound) {
 		was = &Party{}
-	} else if err != nil || bytes.Equal(record.Encode(was), record.Encode(p)) {
+	} else if err != nil || bytes.Equal(db.Encode(was), db.Encode(p)) {
 		return err
 	}
 	if was.Version() != p.Version() {
@@ -79,13 +82,14 @@ func (t *Step) save(ctx context.Context, p *Party) error {
 	}
 	before := was.Person
 	if before != "" && before != p.Person {
-		Put[struct{}](t, personKeys+before+"/"+p.ID, nil)
+		personTable.Delete(t.Txn, before+"/"+p.ID)
 	}
-	if Put(t, partyKeys+p.ID, p); p.Person == "" {
+	partyTable.Put(t.Txn, p.ID, p)
+	if p.Person == "" {
 		return p.check()
 	}
 	if before != p.Person {
-		Put(t, personKeys+p.Person+"/"+p.ID, &struct{}{})
+		personTable.Put(t.Txn, p.Person+"/"+p.ID, &struct{}{})
 	}
 	hers, err := t.partiesOf(ctx, p.Person)
 	if len(hers) > 1 && hers[1].People == 0 {
@@ -205,7 +209,7 @@ func (s *Service) Party(ctx context.Context, by people.Actor, id string) (*Party
 
 // Version changes with all that Save sets.
 func (p *Party) Version() string {
-	return fmt.Sprintf("%.8x", sha256.Sum256(record.Encode(&Party{
+	return fmt.Sprintf("%.8x", sha256.Sum256(db.Encode(&Party{
 		Person: p.Person, Contact: p.Contact, NoVote: p.NoVote,
 		Periods: p.Periods,
 	})))
@@ -217,7 +221,7 @@ func (s *Service) keep(ctx context.Context, by people.Actor, f func(*Step) error
 		if err := s.May(by, access.AssociationKeepRegister); err != nil {
 			return err
 		}
-		defer t.Journal(by)
+		defer t.Audit(ctx, by)
 		return f(t)
 	})
 }
@@ -269,8 +273,9 @@ func (t *Step) dropIfNothing(p *Party) bool {
 		return false
 	}
 	t.changed = append(t.changed, p.ID)
-	if Put[Party](t, partyKeys+p.ID, nil); p.Person != "" {
-		Put[struct{}](t, personKeys+p.Person+"/"+p.ID, nil)
+	partyTable.Delete(t.Txn, p.ID)
+	if p.Person != "" {
+		personTable.Delete(t.Txn, p.Person+"/"+p.ID)
 	}
 	return true
 }

@@ -15,6 +15,7 @@ import (
 	"grange/internal/identity/people"
 	"grange/internal/lib/phrase"
 	"grange/internal/store/access"
+	"grange/internal/store/db"
 )
 
 // A file of the register has a line for each period.
@@ -96,11 +97,8 @@ func (s *Service) ImportCSV(ctx context.Context, by people.Actor, data []byte) (
 	if len(file.leftOut) > 0 {
 		done.Note = new(phrase.New("affairs.left-out", fmt.Sprintf("%.500s", strings.Join(file.leftOut, ", "))))
 	}
-	err = s.View(ctx, Affairs, func(t *Step) error {
-		defer clear(t.written)
-		return t.importRows(ctx, file, file.rows)
-	})
-	for some := range slices.Chunk(file.rows, (WritesMax-1)/5) {
+	err = s.View(ctx, Affairs, func(t *Step) error { return t.importRows(ctx, file, file.rows) })
+	for some := range slices.Chunk(file.rows, (db.MaxWrites-1)/5) {
 		if err == nil {
 			err = s.keep(ctx, by, func(t *Step) error { return t.importRows(ctx, file, some) })
 		}

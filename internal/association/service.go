@@ -30,12 +30,12 @@ import (
 	"grange/internal/mail/mta"
 	"grange/internal/store"
 	"grange/internal/store/access"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 var (
 	// ErrNotFound reports that there is no such record.
-	ErrNotFound = phrase.NewError(phrase.NotFound, "error.none", "association: not found")
+	ErrNotFound = db.ErrNotFound
 	// ErrDenied reports something that takes an office which who asks does not hold.
 	ErrDenied = phrase.NewError(phrase.Denied, "error.forbidden", "this takes an office in the association")
 )
@@ -67,7 +67,7 @@ type Options struct {
 // Service starts nothing, and may be used concurrently.
 type Service struct {
 	Options
-	turns record.Turns[string] // by partition
+	committer db.Committer
 
 	mu    sync.Mutex
 	paces map[string]*rate.Limiter // by person
@@ -76,7 +76,7 @@ type Service struct {
 // New makes the service.
 func New(o Options) *Service {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	return &Service{Options: o, paces: map[string]*rate.Limiter{}}
+	return &Service{Options: o, committer: db.Committer{RootKey: "root"}, paces: map[string]*rate.Limiter{}}
 }
 
 // Office is a task that the association has given to somebody.
@@ -102,7 +102,7 @@ var duties = map[access.Action][]Office{
 	access.AssociationPreside:      {Chair, Secretary},
 }
 
-const settingName = catalog.PeopleSettings + "association"
+var associationSetting = db.Setting[Settings]{Prefix: catalog.PeopleSettings + "association"}
 
 // Settings are what the association says of itself.
 type Settings struct {
@@ -152,11 +152,11 @@ func (p *Profile) YearEnd(d Day) Day {
 }
 
 func (s *Service) settingsIn(v catalog.View) (*Settings, uint64, error) {
-	found, revision, err := record.Setting[Settings](v, settingName)
-	if errors.Is(err, record.ErrNotFound) {
+	row, err := associationSetting.GetRow(v, "")
+	if errors.Is(err, db.ErrNotFound) {
 		return &Settings{Profile: Profile{Name: s.Name, Currency: "€", Zone: "UTC", FirstMonth: time.January}}, 0, nil
 	}
-	return found, revision, err
+	return row.Value, row.Revision, err
 }
 
 // Settings are as of the last look at the catalog, with which every request that has a login begins, or later.
@@ -203,7 +203,7 @@ func (s *Service) amend(
 			return err
 		}
 		err = edit(settings)
-		a.Set(settingName, record.Encode(settings), revision)
+		a.Write(associationSetting.Change("", settings, revision))
 		a.Note(entry)
 		return err
 	})

@@ -1,62 +1,47 @@
 package association
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"maps"
-	"slices"
-	"strings"
+	"fmt"
 	"time"
 
 	"golang.org/x/time/rate"
 
 	"grange/internal/cluster/catalog"
-	"grange/internal/cluster/index/item"
 	"grange/internal/identity/people"
 	"grange/internal/lib/phrase"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
 	bucketName = catalog.SystemBucket + "association"
 	// Affairs is the partition of the register, the circles and the books.
 	Affairs = "affairs"
-	// WritesMax is how many records one step can write.
-	WritesMax = item.WritesMax - 1
-
-	// rootKey is written by every step of a partition.
-	rootKey = "root"
 )
 
-// Step reads and writes the records of a partition as if nobody else did meanwhile, at any node.
+// Step is a serializable transaction on a partition, with the settings and the time that its decisions rest on. Tables
+// read from a Step, and write to its Txn.
 type Step struct {
+	*db.Txn
 	Settings *Settings
 	Now      time.Time
 	Today    Day
+	// Inherited is the Carry of the step before this one in a group commit, or nil. A step that does not set its own
+	// Carry passes nothing on, since it may have changed what the value stands for.
+	Inherited any
 
 	s       *Service
-	items   record.Partition
-	written map[string][]byte // nil deletes
-	changed []string          // the parties of which the journal is to hear
-	outbox  string            // the key of that note
+	changed []string // ids of the parties whose change goes into the audit log
 }
 
-// Change stores all that f writes, or nothing. f is called again when another node came first, so it must have no other
-// effect. It may call View, but not Change.
+// Change commits all that f writes, or nothing, with the contract of [db.Committer.Run]: f may run several times, so it
+// must have no other effect. It may call View, but not Change.
 func (s *Service) Change(ctx context.Context, partition string, f func(*Step) error) error {
-	var last *Step
-	err := s.turns.Do(ctx, partition, func() error {
-		return record.Retry(ctx, func() (bool, error) {
-			return s.attempt(ctx, partition, true, func(t *Step) error {
-				last = t
-				return f(t)
-			})
-		})
-	})
-	if err == nil && last.outbox != "" {
-		s.afterStep(ctx, func(ctx context.Context) error { return s.deliver(ctx, last.outbox) })
+	err := s.runStep(ctx, s.committer.Run, partition, f)
+	if errors.Is(err, db.ErrTooManyWrites) {
+		return Refuse(phrase.New("affairs.too-many"))
 	}
 	return err
 }
@@ -86,14 +71,13 @@ func (s *Service) paced(ctx context.Context, by *people.Person, f func(*Step) er
 
 // View has f read as of one moment. f is called again if something changed while it read. What it writes is dropped.
 func (s *Service) View(ctx context.Context, partition string, f func(*Step) error) error {
-	return record.Retry(ctx, func() (bool, error) { return s.attempt(ctx, partition, false, f) })
+	return s.runStep(ctx, s.committer.View, partition, f)
 }
 
 // Peek is View without the one moment: f is called once, and each record is as new as those read before it, or newer.
 // It is for pages of a partition that many write at once, where View would start again until they are done.
 func (s *Service) Peek(ctx context.Context, partition string, f func(*Step) error) error {
-	_, err := s.attempt(ctx, partition, false, f)
-	return err
+	return s.runStep(ctx, db.Read, partition, f)
 }
 
 // Used tells whether the affairs may have stored anything. Unlike a step, it does not make their bucket.
@@ -105,91 +89,21 @@ func (s *Service) Used(ctx context.Context) (bool, error) {
 	return err == nil, err
 }
 
-func (s *Service) attempt(
-	ctx context.Context, partition string, stores bool, f func(*Step) error,
-) (again bool, _ error) {
-	b, err := s.Store.SystemBucket(ctx, bucketName)
+// txnRunner is a way to run a transaction: with a commit, on one state, or just behind one barrier.
+type txnRunner func(context.Context, db.Partition, func(*db.Txn) error) error
+
+func (s *Service) runStep(ctx context.Context, run txnRunner, partition string, f func(*Step) error) error {
+	p, err := db.SystemPartition(ctx, s.Store, bucketName, partition)
 	if err != nil {
-		return false, err
+		return err
 	}
-	request := s.Store.Begin(ctx, store.RequestOptions{})
-	defer request.End()
-	t := &Step{s: s, items: record.Partition{Store: request, Bucket: b, Key: partition}, written: map[string][]byte{}}
-	before, err := t.revision(ctx)
-	if err == nil {
-		t.Settings, err = s.Settings()
-	}
-	if err != nil {
-		return false, err
-	}
-	t.Now, t.Today = s.Now().UTC(), s.Today(t.Settings)
-	if err = f(t); err == nil && len(t.written) > WritesMax {
-		err = Refuse(phrase.New("affairs.too-many"))
-	}
-	if err != nil || !stores || len(t.written) == 0 {
-		after, failure := t.revision(ctx)
-		return failure == nil && after != before, cmp.Or(err, failure)
-	}
-	writes := []store.ItemWrite{record.Put(rootKey, &struct{}{}, record.AsRead(before))}
-	for _, key := range slices.Sorted(maps.Keys(t.written)) {
-		writes = append(writes, store.ItemWrite{Key: key, Data: t.written[key], Deleted: t.written[key] == nil})
-	}
-	err = t.items.Change(ctx, writes...)
-	return errors.Is(err, store.ErrPrecondition), err
-}
-
-func (t *Step) revision(ctx context.Context) (uint64, error) {
-	_, revision, err := record.Read[struct{}](ctx, t.items, rootKey)
-	if errors.Is(err, record.ErrNotFound) {
-		return 0, nil
-	}
-	return revision, err
-}
-
-// Get reads a record, or is ErrNotFound. Like Each, it sees what the step has written.
-func Get[T any](ctx context.Context, t *Step, key string) (*T, error) {
-	raw, written := t.written[key]
-	switch {
-	case raw != nil:
-		return record.Decode[T](raw, key)
-	case written || len(key) > item.KeyMax:
-		return nil, ErrNotFound
-	}
-	found, _, err := record.Read[T](ctx, t.items, key)
-	if errors.Is(err, record.ErrNotFound) {
-		return nil, ErrNotFound
-	}
-	return found, err
-}
-
-// Each visits the records whose keys begin with a prefix, in their order, and last those that the step has written.
-func Each[T any](ctx context.Context, t *Step, prefix string, visit func(key string, record *T) error) error {
-	written := map[string][]byte{}
-	for key, raw := range t.written {
-		if strings.HasPrefix(key, prefix) {
-			written[key] = raw
+	return run(ctx, p, func(tx *db.Txn) error {
+		settings, err := s.Settings()
+		if err != nil {
+			return fmt.Errorf("read the association's settings: %w", err)
 		}
-	}
-	err := record.Each(ctx, t.items, prefix, func(key string, one *T) error {
-		if _, replaced := written[key]; replaced {
-			return nil
-		}
-		return visit(key, one)
+		t := &Step{Txn: tx, Settings: settings, Now: s.Now().UTC(), Today: s.Today(settings), Inherited: tx.Carry, s: s}
+		tx.Carry = nil
+		return f(t)
 	})
-	for _, key := range slices.Sorted(maps.Keys(written)) {
-		if err == nil && written[key] != nil {
-			var one *T
-			if one, err = record.Decode[T](written[key], key); err == nil {
-				err = visit(key, one)
-			}
-		}
-	}
-	return err
-}
-
-// Put writes a record of at most item.ValueMax bytes. nil deletes.
-func Put[T any](t *Step, key string, one *T) {
-	if t.written[key] = nil; one != nil {
-		t.written[key] = record.Encode(one)
-	}
 }

@@ -130,7 +130,7 @@ func (b Books) step(ctx context.Context, action access.Action, f func(*ledger) e
 		}
 		if err == nil {
 			l.flush()
-			t.Journal(b.by)
+			t.Audit(ctx, b.by)
 		}
 		return err
 	}

@@ -24,7 +24,7 @@ import (
 	"grange/internal/ops/backup/repo"
 	"grange/internal/ops/backup/target"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 	"grange/internal/store/storetest"
 )
 
@@ -345,7 +345,7 @@ func TestALateDocumentIsListedOnceWithWhoAddedItAndWhen(t *testing.T) {
 }
 
 func TestADocumentThatWasStoredWithoutItsDayStaysReadable(t *testing.T) {
-	p, err := record.Decode[page]([]byte(`{"format":1,"record":{"entries":[{"documents":[{"id":"A","size":4}]}]}}`), "")
+	p, err := db.Decode[page]([]byte(`{"format":1,"record":{"entries":[{"documents":[{"id":"A","size":4}]}]}}`), "")
 	if err != nil || p.Entries[0].Documents[0] != (Attachment{Document: association.Document{ID: "A", Size: 4}}) {
 		t.Errorf("%+v, %v", p, err)
 	}

@@ -13,12 +13,15 @@ import (
 	"grange/internal/association"
 	"grange/internal/lib/phrase"
 	"grange/internal/store"
+	"grange/internal/store/db"
+)
+
+var (
+	yearTable = db.Table[Year]{Prefix: "books/year/"} // by year
+	pageTable = db.Table[page]{Prefix: "books/page/"} // by year, page
 )
 
 const (
-	yearKeys = "books/year/" // year
-	pageKeys = "books/page/" // year, page
-
 	// pageEntries share a record, so that one step can write a file of thousands. It is a part of the format.
 	pageEntries = 32
 	// entriesMax and accountsMax bound a year, which is read as a whole.
@@ -60,7 +63,7 @@ type ledger struct {
 
 func openLedger(ctx context.Context, t *association.Step, by string) (*ledger, error) {
 	l := &ledger{t, by, map[int]*Year{}}
-	return l, association.Each(ctx, t, yearKeys, func(_ string, y *Year) error {
+	return l, yearTable.Scan(ctx, t, "", func(_ string, y *Year) error {
 		l.years[y.Name], y.changedPages = y, map[int]bool{}
 		return nil
 	})
@@ -70,11 +73,11 @@ func openLedger(ctx context.Context, t *association.Step, by string) (*ledger, e
 func (l *ledger) flush() {
 	for _, y := range l.years {
 		if y.changed {
-			association.Put(l.Step, yearKeys+strconv.Itoa(y.Name), y)
+			yearTable.Put(l.Txn, strconv.Itoa(y.Name), y)
 		}
 		for n := range y.changedPages {
 			entries := y.entries[n*pageEntries : min((n+1)*pageEntries, y.Count)]
-			association.Put(l.Step, fmt.Sprintf("%s%d/%04d", pageKeys, y.Name, n), &page{entries})
+			pageTable.Put(l.Txn, fmt.Sprintf("%d/%04d", y.Name, n), &page{entries})
 		}
 	}
 }
@@ -152,7 +155,7 @@ func (l *ledger) visit(ctx context.Context, y *Year, f func(*Entry)) error {
 	if len(y.entries) == y.Count {
 		return visitPage("", &page{y.entries})
 	}
-	err := association.Each(ctx, l.Step, fmt.Sprint(pageKeys, y.Name, "/"), visitPage)
+	err := pageTable.Scan(ctx, l.Step, strconv.Itoa(y.Name)+"/", visitPage)
 	if err == nil && count != y.Count { // if another node has just booked, the step is repeated
 		err = fmt.Errorf("%w: the year %d has %d of %d entries", store.ErrCorrupt, y.Name, count, y.Count)
 	}

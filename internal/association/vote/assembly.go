@@ -128,7 +128,7 @@ func (s Service) Begin(ctx context.Context, by *people.Person, id string) error 
 			return association.Refuse(phrase.New("vote.few-voices", 0, 1))
 		}
 		t.Assembly.Stage, t.Assembly.Began = Begun, t.Now
-		association.Put(t.Step, rollKey, &t.Roll)
+		rollTable.Put(t.Txn, "", &t.Roll)
 		return nil
 	})
 }

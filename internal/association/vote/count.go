@@ -63,7 +63,7 @@ func (s Service) Close(ctx context.Context, by *people.Person, r Ref) error {
 		}
 		var contents [][]byte
 		casters := map[string]bool{}
-		err := association.Each(ctx, t.Step, v.ballotKey(""), func(_ string, e *envelope) error {
+		err := ballotTable.Scan(ctx, t.Step, v.voterKey(""), func(_ string, e *envelope) error {
 			contents, casters[e.By] = append(contents, e.Content), true
 			return nil
 		})
@@ -121,7 +121,7 @@ func (t step) ballots(ctx context.Context, v *Vote) (all []tally.Ballot, err err
 	case v.Hands != nil:
 		all = v.shownHands()
 	case v.IsSecret():
-		mixed, err := association.Get[[][]byte](ctx, t.Step, v.mixKey())
+		mixed, err := mixTable.Get(ctx, t.Step, v.mixKey())
 		if err != nil {
 			return nil, err
 		}
@@ -129,8 +129,8 @@ func (t step) ballots(ctx context.Context, v *Vote) (all []tally.Ballot, err err
 			add(content, "")
 		}
 	default:
-		err = association.Each(ctx, t.Step, v.ballotKey(""), func(key string, e *envelope) error {
-			if voter := t.Voter(strings.TrimPrefix(key, v.ballotKey(""))); voter != nil {
+		err = ballotTable.Scan(ctx, t.Step, v.voterKey(""), func(key string, e *envelope) error {
+			if voter := t.Voter(strings.TrimPrefix(key, v.voterKey(""))); voter != nil {
 				add(e.Content, " "+withBrackets(voter.Name, e.ByName))
 			}
 			return nil

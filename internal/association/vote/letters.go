@@ -116,7 +116,7 @@ func (s Service) noteMailed(ctx context.Context, was *Sitting, mailed map[string
 		for voter, day := range mailed {
 			set(m.mailed(), voter, cmp.Or((*m.mailed())[voter], day))
 		}
-		association.Put(t, sittingKey, m)
+		sittingTable.Put(t.Txn, "", m)
 		return nil
 	})
 }

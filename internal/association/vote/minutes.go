@@ -81,7 +81,7 @@ func (s Service) End(ctx context.Context, by *people.Person, id string) error {
 		}
 		t.Assembly.Stage, t.Assembly.Ended = Ended, t.Now
 		m, err := t.draft(ctx, s.Affairs.LanguageOf(t.Settings.Language))
-		association.Put(t.Step, minutesKey, m)
+		minutesTable.Put(t.Txn, "", m)
 		return err
 	})
 }
@@ -195,7 +195,7 @@ func ranges(numbers []int) string {
 func (s Service) Minutes(ctx context.Context, by *people.Person, id string) (m *Minutes, err error) {
 	err = s.view(ctx, by, id, func(t step) (err error) {
 		if a := t.Assembly; a != nil && (a.Stage == Signed || a.Stage == Ended && t.Presides) {
-			m, err = association.Get[Minutes](ctx, t.Step, minutesKey)
+			m, err = minutesTable.Get(ctx, t.Step, "")
 		}
 		return err
 	})
@@ -205,12 +205,12 @@ func (s Service) Minutes(ctx context.Context, by *people.Person, id string) (m *
 // amend changes minutes that are not signed by both, and are still as she has read them.
 func (s Service) amend(ctx context.Context, by *people.Person, id, digest string, f func(step, *Minutes) error) error {
 	return s.preside(ctx, by, id, Ended, func(t step) error {
-		m, err := association.Get[Minutes](ctx, t.Step, minutesKey)
+		m, err := minutesTable.Get(ctx, t.Step, "")
 		if err != nil || m.Digest() != digest {
 			return cmp.Or(err, refuse("minutes.changed"))
 		}
 		err = f(t, m)
-		association.Put(t.Step, minutesKey, m)
+		minutesTable.Put(t.Txn, "", m)
 		return err
 	})
 }
@@ -268,10 +268,10 @@ func (s Service) PublishMinutes(ctx context.Context, by *people.Person, id strin
 		return err
 	}
 	return s.change(ctx, by, id, func(t step) error {
-		m, err := association.Get[Minutes](ctx, t.Step, minutesKey)
+		m, err := minutesTable.Get(ctx, t.Step, "")
 		if err == nil && m.File == nil {
 			m.File = &document
-			association.Put(t.Step, minutesKey, m)
+			minutesTable.Put(t.Txn, "", m)
 		}
 		return err
 	})

@@ -71,7 +71,7 @@ func (r Ref) layer(teller int) string {
 	return fmt.Sprintf("ballot %s %s %d", r.Sitting, r.Vote, teller)
 }
 
-func (v *Vote) mixKey() string { return fmt.Sprintf("%s%s/%d", mixKeys, v.ID, v.Peeled) }
+func (v *Vote) mixKey() string { return fmt.Sprintf("%s/%d", v.ID, v.Peeled) }
 
 func (v *Vote) seal(r Ref, content []byte) (_ []byte, err error) {
 	for i, t := range slices.Backward(v.Tellers) {
@@ -89,7 +89,7 @@ func (t step) passOn(ctx context.Context, v *Vote, contents [][]byte) error {
 		return errDamaged // a copy of a ballot would give it away
 	}
 	if v.IsSecret() {
-		association.Put(t.Step, v.mixKey(), &contents)
+		mixTable.Put(t.Txn, v.mixKey(), &contents)
 	}
 	if v.State = Sealed; v.Peeled < len(v.Tellers) {
 		return nil
@@ -106,7 +106,7 @@ func (s Service) Peel(ctx context.Context, by *people.Person, keys [][]byte, r R
 		if next := v.NextTeller(); next == nil || next.Person != by.ID {
 			return refuse("vote.not-your-turn")
 		}
-		sealed, err := association.Get[[][]byte](ctx, t.Step, v.mixKey())
+		sealed, err := mixTable.Get(ctx, t.Step, v.mixKey())
 		if err != nil {
 			return err
 		}

@@ -147,9 +147,9 @@ func TestTellerPassesOnNoListWithACopiedBallot(t *testing.T) {
 	w.agree(r, w.m...)
 	w.Must(w.Close(w.ctx, w.chair, r))
 	w.Must(w.change(w.ctx, w.chair, r.Sitting, onVote(r, func(t step, v *Vote) error {
-		list, err := association.Get[[][]byte](w.ctx, t.Step, v.mixKey())
+		list, err := mixTable.Get(w.ctx, t.Step, v.mixKey())
 		(*list)[0] = (*list)[2]
-		association.Put(t.Step, v.mixKey(), list)
+		mixTable.Put(t.Txn, v.mixKey(), list)
 		return err
 	})))
 	w.equal(errors.Is(w.Peel(w.ctx, w.chair, w.m[0].keys, r), errDamaged), true)

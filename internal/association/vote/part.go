@@ -63,7 +63,7 @@ func (s Service) parts(ctx context.Context, p *people.Person) (all []Part, _ err
 	var ids []string
 	err := s.Affairs.Peek(ctx, listPartition, func(t *association.Step) error {
 		for _, prefix := range []string{Series{Assemblies: true}.key(), Series{}.key()} {
-			err := association.Each(ctx, t, prefix, func(_ string, some *[]string) error {
+			err := seriesTable.Scan(ctx, t, prefix, func(_ string, some *[]string) error {
 				ids = append(ids, *some...)
 				return nil
 			})
@@ -106,7 +106,7 @@ func (t step) part(ctx context.Context, voter *Voter) (Part, error) {
 		part.ProxyTo = holder.Name
 	}
 	for _, v := range t.Votes {
-		e, err := association.Get[envelope](ctx, t.Step, v.ballotKey(voter.ID))
+		e, err := ballotTable.Get(ctx, t.Step, v.voterKey(voter.ID))
 		if errors.Is(err, association.ErrNotFound) {
 			continue
 		} else if err != nil {

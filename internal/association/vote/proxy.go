@@ -132,8 +132,6 @@ type Deputy struct {
 	BallotEnteredBy string `json:"ballot_entered_by,omitempty"`
 }
 
-func (v *Vote) deputyKey(voter string) string { return deputyKeys + v.ID + "/" + voter }
-
 // deputyOf is that of a proxy as it stands.
 func (m *Sitting) deputyOf(v *Voter) *Deputy {
 	return &Deputy{For: v.Name, Holder: m.Holder(v).Name, ProxyEnteredBy: m.Proxies[v.ID].EnteredBy}
@@ -147,11 +145,11 @@ func (t step) showHandsOfHolders(v *Vote) {
 			all = append(all, t.deputyOf(voter))
 		}
 	}
-	association.Put(t.Step, v.deputyKey("hands"), &all)
+	deputyTable.Put(t.Txn, v.voterKey("hands"), &all)
 }
 
 func (t step) deputies(ctx context.Context, v *Vote) (all []*Deputy, err error) {
-	err = association.Each(ctx, t.Step, v.deputyKey(""), func(_ string, some *[]*Deputy) error {
+	err = deputyTable.Scan(ctx, t.Step, v.voterKey(""), func(_ string, some *[]*Deputy) error {
 		all = append(all, *some...)
 		return nil
 	})

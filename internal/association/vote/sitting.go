@@ -21,33 +21,37 @@ import (
 	"grange/internal/identity/people"
 	"grange/internal/lib/phrase"
 	"grange/internal/store/access"
+	"grange/internal/store/db"
 )
 
 const (
 	listPartition = "sittings"
 	partitions    = "sitting/" // id
 
-	sittingKey = "sitting"
-	rollKey    = "roll"
-	minutesKey = "minutes"
-	voteKeys   = "vote/"   // id
-	ballotKeys = "ballot/" // vote, voter
-	deputyKeys = "deputy/" // vote, voter
-	mixKeys    = "mix/"    // vote, how many layers are off
-
 	rollMax     = 4000 // so that a roll, and all ballots of a vote, fit into one item each
 	sittingsMax = 5000 // of the association, or of a circle
 	keepYears   = 10   // under Object Lock
 )
 
+// The tables of a sitting's partition. The first three have one row, whose key is empty.
+var (
+	sittingTable = db.Table[Sitting]{Prefix: "sitting"}
+	rollTable    = db.Table[[]*Voter]{Prefix: "roll"}
+	minutesTable = db.Table[Minutes]{Prefix: "minutes"}
+	voteTable    = db.Table[Vote]{Prefix: "vote/"}        // by id
+	ballotTable  = db.Table[envelope]{Prefix: "ballot/"}  // by vote, voter
+	deputyTable  = db.Table[[]*Deputy]{Prefix: "deputy/"} // by vote, voter
+	mixTable     = db.Table[[][]byte]{Prefix: "mix/"}     // by vote, how many layers are off
+)
+
+// seriesTable holds the ids of the sittings of each Series, the latest first, in listPartition.
+var seriesTable db.Table[[]string]
+
 // Service may be copied, and used concurrently.
-type Service struct {
-	Affairs *association.Service
-	queue   *queue
-}
+type Service struct{ Affairs *association.Service }
 
 // New makes the one of a node.
-func New(affairs *association.Service) Service { return Service{affairs, &queue{}} }
+func New(affairs *association.Service) Service { return Service{affairs} }
 
 // Voter is a party of the register, or in a circle a person.
 type Voter struct {
@@ -232,7 +236,7 @@ type step struct {
 
 // save also keeps who has had a voice in the open votes until now.
 func (t step) save() {
-	association.Put(t.Step, sittingKey, t.Sitting)
+	sittingTable.Put(t.Txn, "", t.Sitting)
 	for _, v := range t.openVotes() {
 		before := v.Able.size() + v.Present.size()
 		if t.admit(v); v.Able.size()+v.Present.size() > before {
@@ -242,16 +246,16 @@ func (t step) save() {
 	}
 }
 
-func (t step) saveVote(v *Vote) { association.Put(t.Step, voteKeys+v.ID, v) }
+func (t step) saveVote(v *Vote) { voteTable.Put(t.Txn, v.ID, v) }
 
 // readHead reads a sitting without its roll, and checks no right.
 func readHead(ctx context.Context, t *association.Step) (*Sitting, error) {
-	m, err := association.Get[Sitting](ctx, t, sittingKey)
+	m, err := sittingTable.Get(ctx, t, "")
 	if err != nil {
 		return nil, err
 	}
 	m.now, m.today = t.Now, t.Today
-	err = association.Each(ctx, t, voteKeys, func(_ string, v *Vote) error {
+	err = voteTable.Scan(ctx, t, "", func(_ string, v *Vote) error {
 		m.Votes, v.Opened = append(m.Votes, v), cmp.Or(v.Opened, m.Day.Time())
 		return nil
 	})
@@ -265,7 +269,7 @@ func (s Service) readWhole(ctx context.Context, t *association.Step) (*Sitting, 
 	if err != nil {
 		return nil, err
 	}
-	frozen, err := association.Get[[]*Voter](ctx, t, rollKey)
+	frozen, err := rollTable.Get(ctx, t, "")
 	if err == nil {
 		m.Roll = *frozen
 	} else if errors.Is(err, association.ErrNotFound) {
@@ -346,7 +350,7 @@ func (l Series) key() string {
 }
 
 func (l Series) ids(ctx context.Context, t *association.Step) ([]string, error) {
-	ids, err := association.Get[[]string](ctx, t, l.key())
+	ids, err := seriesTable.Get(ctx, t, l.key())
 	if errors.Is(err, association.ErrNotFound) {
 		return nil, nil
 	}
@@ -372,7 +376,7 @@ func (s Service) create(
 			return err
 		}
 		err := cmp.Or(m.check(), fill(step{t, m}))
-		association.Put(t, sittingKey, m)
+		sittingTable.Put(t.Txn, "", m)
 		return err
 	}
 	if err := s.Affairs.View(ctx, partitions+m.ID, write); err != nil { // what is refused is not listed
@@ -386,7 +390,7 @@ func (s Service) create(
 		if len(ids) >= sittingsMax {
 			return refuse("affairs.too-many")
 		}
-		association.Put(t, m.series().key(), new(slices.Insert(ids, 0, m.ID)))
+		seriesTable.Put(t.Txn, m.series().key(), new(slices.Insert(ids, 0, m.ID)))
 		return nil
 	})
 	if err != nil {

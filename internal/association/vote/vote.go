@@ -12,7 +12,7 @@ import (
 	"grange/internal/association/vote/tally"
 	"grange/internal/identity/people"
 	"grange/internal/lib/phrase"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
@@ -78,7 +78,7 @@ func (q *Question) same(other Question) bool {
 	one := *q
 	sameTellers := slices.EqualFunc(one.Tellers, other.Tellers, func(a, b Teller) bool { return a.Person == b.Person })
 	one.Tellers, other.Tellers = nil, nil
-	return sameTellers && bytes.Equal(record.Encode(&one), record.Encode(&other))
+	return sameTellers && bytes.Equal(db.Encode(&one), db.Encode(&other))
 }
 
 // IsOver tells whether its state is final.
@@ -111,7 +111,7 @@ func (s Service) Start(ctx context.Context, by *people.Person, circle string, te
 			return err
 		}
 		t.setRoll(roll)
-		association.Put(t.Step, rollKey, &t.Roll)
+		rollTable.Put(t.Txn, "", &t.Roll)
 		return s.addVote(t, q)
 	})
 }
@@ -178,7 +178,8 @@ type envelope struct {
 	Content []byte `json:"content"`
 }
 
-func (v *Vote) ballotKey(voter string) string { return ballotKeys + v.ID + "/" + voter }
+// voterKey is the key of a voter's ballot or deputies. With "" it is the prefix of all those of the vote.
+func (v *Vote) voterKey(voter string) string { return v.ID + "/" + voter }
 
 // Paper is a ballot that somebody may cast, or that was cast in her name.
 type Paper struct {
@@ -217,7 +218,7 @@ func (t step) papers(ctx context.Context, v *Vote) ([]Paper, error) {
 		if voter.Person != t.Reader.ID && (p.Right == "" || v.State != Open) {
 			continue
 		}
-		e, err := association.Get[envelope](ctx, t.Step, v.ballotKey(voter.ID))
+		e, err := ballotTable.Get(ctx, t.Step, v.voterKey(voter.ID))
 		if err == nil {
 			p.Cast, p.By = true, e.ByName
 		} else if !errors.Is(err, association.ErrNotFound) {

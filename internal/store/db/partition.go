@@ -7,12 +7,13 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/item"
+	"grange/internal/lib/phrase"
 	"grange/internal/store"
 )
 
 var (
-	// ErrNotFound reports that a row or setting does not exist.
-	ErrNotFound = errors.New("db: not found")
+	// ErrNotFound reports that a row or setting does not exist. A service may pass it on to a user.
+	ErrNotFound = phrase.NewError(phrase.NotFound, "error.none", "there is no such record")
 	// ErrExists reports that Create found the key taken.
 	ErrExists = errors.New("db: already exists")
 	// ErrTooManyWrites reports a transaction with more than MaxWrites writes.
