@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -17,12 +16,10 @@ import (
 	"grange/internal/lib/atomicfile"
 	"grange/internal/lib/cadence"
 	"grange/internal/node/config"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
-	// configSetting holds a configRecord, from format.Five on. Gateways cannot write below "cluster/".
-	configSetting = "cluster/settings"
 	// configInterval is how often a node compares its copy with its replica of the catalog.
 	configInterval = 2 * time.Second
 )
@@ -32,18 +29,18 @@ type configRecord struct {
 	Values map[string]string `json:"values"`
 }
 
+// configSetting exists from format.Five on. Gateways cannot write below "cluster/".
+var configSetting = db.Setting[configRecord]{Prefix: "cluster/settings"}
+
 // readClusterValues returns the cluster-wide settings and the revision of their record; none and 0 without a record.
 func readClusterValues(v catalog.View) (map[string]string, uint64, error) {
-	r, revision, err := record.Setting[configRecord](v, configSetting)
-	if errors.Is(err, record.ErrNotFound) {
-		return map[string]string{}, 0, nil
-	}
+	row, err := configSetting.GetOrZero(v, "")
 	if err != nil {
 		return nil, 0, fmt.Errorf("read the cluster-wide settings: %w", err)
 	}
 	values := map[string]string{}
-	maps.Copy(values, r.Values)
-	return values, revision, nil
+	maps.Copy(values, row.Value.Values)
+	return values, row.Revision, nil
 }
 
 // configCopy keeps the data directory's copy of the cluster-wide settings current. It never stores values with which

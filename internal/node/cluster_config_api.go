@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -14,13 +13,12 @@ import (
 	"unicode/utf8"
 
 	"grange/internal/admin"
-	"grange/internal/cluster/catalog"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
 	"grange/internal/netx/certfile"
 	"grange/internal/node/config"
 	"grange/internal/raft/transport"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
@@ -128,11 +126,7 @@ func (c configAPI) ChangeConfig(ctx context.Context, ch admin.ConfigChange) (adm
 	if err := c.n.catalog.Allow(ctx, format.Five); err != nil {
 		return admin.ClusterConfig{}, err
 	}
-	err := c.storeChange(ctx, ch)
-	for errors.Is(err, catalog.ErrConflict) && ctx.Err() == nil {
-		err = c.storeChange(ctx, ch)
-	}
-	if err != nil {
+	if err := db.Retry(ctx, func() error { return c.storeChange(ctx, ch) }); err != nil {
 		return admin.ClusterConfig{}, err
 	}
 	return c.ClusterConfig(ctx)
@@ -159,9 +153,7 @@ func (c configAPI) storeChange(ctx context.Context, ch admin.ConfigChange) error
 	if err := own.CheckClusterValues(values); err != nil {
 		return invalidRequest("%s", oneLine(err))
 	}
-	_, err = c.n.catalog.SetSetting(ctx, catalog.SettingChange{
-		Name: configSetting, Value: record.Encode(&configRecord{Values: values}), Expected: &revision,
-	})
+	_, err = c.n.catalog.SetSetting(ctx, configSetting.Change("", &configRecord{Values: values}, revision))
 	return err
 }
 

@@ -18,11 +18,10 @@ import (
 	"grange/internal/lib/worker"
 	"grange/internal/node/datadir"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
-	rotationSetting = "cluster/key-rotation"
 	// rotationInterval is how often the nodes' keys are compared. It is shorter while the ring has older keys.
 	rotationInterval       = 10 * time.Minute
 	rotationActiveInterval = 5 * time.Second
@@ -39,10 +38,12 @@ type rotationRecord struct {
 	Ended    time.Time        `json:"ended"`
 }
 
+var rotationSetting = db.Setting[rotationRecord]{Prefix: "cluster/key-rotation"}
+
 // readRotation returns nil if no pass was ever finished.
 func readRotation(v catalog.View) (*rotationRecord, error) {
-	r, _, err := record.Setting[rotationRecord](v, rotationSetting)
-	if errors.Is(err, record.ErrNotFound) {
+	r, err := rotationSetting.Get(v, "")
+	if errors.Is(err, db.ErrNotFound) {
 		return nil, nil //nolint:nilnil // no record is a valid state
 	}
 	return r, err
@@ -162,8 +163,7 @@ func (r *keyRotation) finish(ctx context.Context) error {
 	for key, count := range pass.Unopened {
 		done.Unopened[key.String()] += count
 	}
-	_, err = r.n.catalog.SetSetting(ctx, catalog.SettingChange{Name: rotationSetting, Value: record.Encode(&done)})
-	return err
+	return rotationSetting.Set(ctx, r.n.catalog, "", &done)
 }
 
 // resealSecrets puts the catalog's secrets under the first key of the ring, unless a node is known to lack that key.

@@ -26,7 +26,7 @@ import (
 	"grange/internal/identity/people"
 	"grange/internal/lib/panics"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
@@ -116,9 +116,10 @@ func New(o Options) *Service {
 	}
 }
 
-func (s *Service) partition(ctx context.Context) (record.Partition, error) {
-	b, err := s.o.Store.SystemBucket(ctx, bucket)
-	return record.Partition{Store: s.o.Store, Bucket: b, Key: "subscribers"}, err
+var subscriberTable db.Table[subscriber] // by collection, person
+
+func (s *Service) partition(ctx context.Context) (db.Partition, error) {
+	return db.SystemPartition(ctx, s.o.Store, bucket, "subscribers")
 }
 
 // update drops the devices that have expired, and writes what edit makes of the rest.
@@ -127,24 +128,14 @@ func (s *Service) update(ctx context.Context, key string, edit func(*subscriber)
 	if err != nil {
 		return err
 	}
-	for {
-		one, revision, err := record.Read[subscriber](ctx, p, key)
-		if err != nil && !errors.Is(err, record.ErrNotFound) {
-			return err
-		}
-		one = cmp.Or(one, &subscriber{})
+	_, err = subscriberTable.Upsert(ctx, p, key, func(one *subscriber, _ bool) error {
 		one.Devices = slices.DeleteFunc(one.Devices, s.expired)
-		if err := edit(one); err != nil {
+		if err := edit(one); err != nil || len(one.Devices) > 0 {
 			return err
 		}
-		write := record.Put(key, one, record.AsRead(revision))
-		if len(one.Devices) == 0 {
-			write.Data, write.Deleted = nil, true
-		}
-		if err := p.Change(ctx, write); !errors.Is(err, store.ErrPrecondition) {
-			return err
-		}
-	}
+		return db.DeleteRow
+	})
+	return err
 }
 
 func (s *Service) expired(d device) bool { return !d.Expires.After(s.o.Now()) }
@@ -238,13 +229,13 @@ func (s *Service) each(ctx context.Context, prefix string, visit func(string, *s
 	}
 	p, err := s.partition(ctx)
 	if err == nil {
-		err = record.Each(ctx, p, prefix, visit)
+		err = subscriberTable.Scan(ctx, p, prefix, visit)
 	}
 	s.warn(ctx, err)
 }
 
 func (s *Service) warn(ctx context.Context, err error) {
-	if err != nil && ctx.Err() == nil && !errors.Is(err, record.ErrNotFound) {
+	if err != nil && ctx.Err() == nil && !errors.Is(err, db.ErrNotFound) {
 		s.o.Logger.LogAttrs(ctx, slog.LevelWarn, "phones were not told of a change", slog.Any("error", err))
 	}
 }
@@ -291,7 +282,7 @@ func (s *Service) tell(ctx context.Context, person, collection string) (sent int
 	if err != nil {
 		return sent, err
 	}
-	one, _, err := record.Read[subscriber](ctx, p, collection+"/"+person)
+	one, err := subscriberTable.Get(ctx, p, collection+"/"+person)
 	if err != nil {
 		return sent, err
 	}

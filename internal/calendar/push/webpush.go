@@ -22,16 +22,16 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
-	"grange/internal/cluster/catalog"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
-	keySetting  = "secret/push/key"
 	sendTimeout = 10 * time.Second
 )
 
 func encode(b []byte) string { return base64.RawURLEncoding.EncodeToString(b) }
+
+var keySetting = db.Setting[storedKey]{Prefix: "secret/push/key"}
 
 type storedKey struct {
 	Private []byte `json:"private"`
@@ -39,8 +39,8 @@ type storedKey struct {
 
 // key is that by which push services know the cluster. It is made when it is first needed.
 func (s *Service) key(ctx context.Context) (*ecdsa.PrivateKey, error) {
-	stored, _, err := record.Setting[storedKey](s.o.Catalog.View(), keySetting)
-	if errors.Is(err, record.ErrNotFound) {
+	stored, err := keySetting.Get(s.o.Catalog.View(), "")
+	if errors.Is(err, db.ErrNotFound) {
 		stored, err = s.makeKey(ctx)
 	}
 	if err != nil {
@@ -54,18 +54,7 @@ func (s *Service) makeKey(ctx context.Context) (*storedKey, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, refused := s.o.Catalog.SetSetting(ctx, catalog.SettingChange{
-		Name: keySetting, Value: record.Encode(&storedKey{made.Bytes()}), Expected: new(uint64(0)),
-	})
-	v, err := s.o.Catalog.Read(ctx) // another node may have been first
-	if err != nil {
-		return nil, err
-	}
-	stored, _, err := record.Setting[storedKey](v, keySetting)
-	if err != nil {
-		return nil, cmp.Or(refused, err)
-	}
-	return stored, nil
+	return keySetting.GetOrCreate(ctx, s.o.Catalog, "", &storedKey{made.Bytes()})
 }
 
 // PublicKey is the one to which devices restrict their subscriptions (RFC 8292, 4).

@@ -19,6 +19,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/dns/dnsprovider/backend"
 	"grange/internal/lib/lru"
+	"grange/internal/store/db"
 )
 
 // Errors whose texts are for operators.
@@ -263,7 +264,7 @@ func (s *Service) Remove(ctx context.Context, zone string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	for attempt := 1; ; attempt++ {
+	return db.Retry(ctx, func() error {
 		value, revision, err := s.o.Store.Load(ctx, settingName(zone))
 		if err != nil {
 			return fmt.Errorf("read the provider of %s: %w", zone, err)
@@ -271,11 +272,8 @@ func (s *Service) Remove(ctx context.Context, zone string) error {
 		if value == nil {
 			return fmt.Errorf("%w: %s", ErrNotFound, zone)
 		}
-		err = s.o.Store.Save(ctx, settingName(zone), nil, revision)
-		if !errors.Is(err, catalog.ErrConflict) || attempt == maxUpdateAttempts {
-			return err
-		}
-	}
+		return s.o.Store.Save(ctx, settingName(zone), nil, revision)
+	})
 }
 
 func (s *Service) planStored(ctx context.Context, zone string, choices PlanChoices) (*storedZone, *syncPlan, error) {

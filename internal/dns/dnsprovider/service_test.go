@@ -14,7 +14,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/dns/dnsprovider/backend"
 	"grange/internal/dns/dnsprovider/providertest"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
@@ -480,7 +480,7 @@ func TestTheLargestLedgerFitsIntoASealedSetting(t *testing.T) {
 		t.Fatal(err)
 	}
 	full.Released = ids(0, maxRetiredRecords)
-	stored := record.Encode(&storedZone{
+	stored := db.Encode(&storedZone{
 		Ledger: full, Account: backend.Account{Credentials: strings.Repeat("a", 4096)},
 		Outcome: syncOutcome{Error: strings.Repeat("<", maxErrorRunes)},
 	})

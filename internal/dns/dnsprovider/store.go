@@ -10,7 +10,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/dns/dnsprovider/backend"
 	"grange/internal/lib/format"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Store keeps named values for the whole cluster.
@@ -102,47 +102,42 @@ func (s *Service) load(ctx context.Context, zone string) (*storedZone, uint64, e
 	if value == nil {
 		return nil, 0, fmt.Errorf("%w: %s", ErrNotFound, zone)
 	}
-	z, err := record.Decode[storedZone](value, "the provider of "+zone)
+	z, err := db.Decode[storedZone](value, "the provider of "+zone)
 	return z, revision, err
 }
 
 func (s *Service) save(ctx context.Context, z *storedZone, revision uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	if err := s.o.Store.Save(ctx, settingName(z.Zone), record.Encode(z), revision); err != nil {
+	if err := s.o.Store.Save(ctx, settingName(z.Zone), db.Encode(z), revision); err != nil {
 		return fmt.Errorf("store the provider of %s: %w", z.Zone, err)
 	}
 	return nil
 }
 
-const maxUpdateAttempts = 5
-
 // update changes the stored zone, and starts over if somebody else does meanwhile.
 func (s *Service) update(ctx context.Context, zone string, change func(*storedZone) error) error {
-	for attempt := 1; ; attempt++ {
+	return db.Retry(ctx, func() error {
 		z, revision, err := s.load(ctx, zone)
 		if err != nil {
 			return err
 		}
-		before := string(record.Encode(z))
+		before := string(db.Encode(z))
 		if err := change(z); err != nil {
 			return err
 		}
-		if string(record.Encode(z)) == before {
+		if string(db.Encode(z)) == before {
 			return nil
 		}
-		err = s.save(ctx, z, revision)
-		if !errors.Is(err, catalog.ErrConflict) || attempt == maxUpdateAttempts {
-			return err
-		}
-	}
+		return s.save(ctx, z, revision)
+	})
 }
 
 // localZones returns the zones as this node knows them. The error is about those that cannot be read.
 func (s *Service) localZones() (zones []*storedZone, err error) {
 	var unreadable error
 	err = s.o.Store.Each(func(name string, value []byte) {
-		z, err := record.Decode[storedZone](value, name)
+		z, err := db.Decode[storedZone](value, name)
 		if err != nil {
 			unreadable = err
 			return

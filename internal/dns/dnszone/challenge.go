@@ -13,9 +13,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"grange/internal/cluster/catalog"
 	"grange/internal/lib/format"
-	"grange/internal/store/record"
 )
 
 const (
@@ -36,9 +34,9 @@ type challenge struct {
 	Expires time.Time `json:"expires"`
 }
 
-func challengeName(domain, value string) string {
+func challengeKey(domain, value string) string {
 	sum := sha256.Sum256([]byte(domain + " " + value))
-	return challengeSetting + hex.EncodeToString(sum[:16])
+	return hex.EncodeToString(sum[:16])
 }
 
 // Controls tells whether the internet sees the challenge records that this cluster publishes for a domain. It does no
@@ -67,8 +65,7 @@ func (s *Service) AddChallenge(ctx context.Context, domain, value string) error 
 		return err
 	}
 	c := challenge{Domain: domain, Value: value, Expires: s.o.Now().UTC().Add(challengeLife)}
-	change := catalog.SettingChange{Name: challengeName(domain, value), Value: record.Encode(&c)}
-	if _, err := s.o.Catalog.SetSetting(ctx, change); err != nil {
+	if err := challengeSetting.Set(ctx, s.o.Catalog, challengeKey(domain, value), &c); err != nil {
 		return fmt.Errorf("publish the ACME challenge for %s: %w", domain, err)
 	}
 	_, err := s.refresh()
@@ -77,7 +74,7 @@ func (s *Service) AddChallenge(ctx context.Context, domain, value string) error 
 
 // RemoveChallenge removes a record of [Service.AddChallenge].
 func (s *Service) RemoveChallenge(ctx context.Context, domain, value string) error {
-	if _, err := s.o.Catalog.SetSetting(ctx, catalog.SettingChange{Name: challengeName(domain, value)}); err != nil {
+	if err := challengeSetting.Set(ctx, s.o.Catalog, challengeKey(domain, value), nil); err != nil {
 		return fmt.Errorf("remove the ACME challenge for %s: %w", domain, err)
 	}
 	return nil

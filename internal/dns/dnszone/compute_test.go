@@ -7,7 +7,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/netx/route"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 	"grange/internal/web/site"
 )
 
@@ -52,7 +52,7 @@ func TestANodeWithoutAServiceStillAnswersForIt(t *testing.T) {
 	for _, node := range []string{nodes[0].ID.String(), "forgotten"} {
 		profile := Profile{WebHosts: []string{node + ".example.org"}, Issuer: OtherIssuer}
 		_, err = w.Catalog.SetSetting(t.Context(), catalog.SettingChange{
-			Name: profileSetting + node, Value: record.Encode(&profile),
+			Name: profileSetting.Prefix + node, Value: db.Encode(&profile),
 		})
 		w.Must(err)
 	}

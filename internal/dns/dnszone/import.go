@@ -95,7 +95,7 @@ func merge(own []dns.RR, entries []zonefile.Entry, replace bool) (after []dns.RR
 	}
 	result.Added = without(after, own)
 	result.Removed = without(own, after)
-	_, err := encodeRecords(after)
+	_, err := storedRecords(after)
 	return after, result, err
 }
 

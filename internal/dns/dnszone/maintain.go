@@ -9,7 +9,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/format"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // writeTimeout bounds a round of background writes, which wait in vain without a majority.
@@ -34,10 +34,8 @@ func (s *Service) maintain(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	profile := record.Encode(&s.o.Profile)
-	if stored, _ := v.Setting(profileSetting + s.o.Node); !bytes.Equal(stored.Value, profile) {
-		change := catalog.SettingChange{Name: profileSetting + s.o.Node, Value: profile}
-		if _, err := s.o.Catalog.SetSetting(ctx, change); err != nil {
+	if stored, _ := profileSetting.Get(v, s.o.Node); !bytes.Equal(db.Encode(stored), db.Encode(&s.o.Profile)) {
+		if err := profileSetting.Set(ctx, s.o.Catalog, s.o.Node, &s.o.Profile); err != nil {
 			return fmt.Errorf("store the node's names: %w", err)
 		}
 	}
@@ -65,14 +63,12 @@ func (s *Service) maintain(ctx context.Context) error {
 
 // updateStatus stores a changed status. It is catalog.ErrConflict if somebody else changed it meanwhile.
 func (s *Service) updateStatus(ctx context.Context, zone string, change func(*zoneStatus)) error {
-	status, revision, err := loadOptional[zoneStatus](s.o.Catalog.View(), statusSetting+zone)
+	status, err := statusSetting.GetOrZero(s.o.Catalog.View(), zone)
 	if err != nil {
 		return err
 	}
-	change(status)
-	_, err = s.o.Catalog.SetSetting(ctx, catalog.SettingChange{
-		Name: statusSetting + zone, Value: record.Encode(status), Expected: &revision,
-	})
+	change(status.Value)
+	_, err = s.o.Catalog.SetSetting(ctx, statusSetting.Change(zone, status.Value, status.Revision))
 	if err != nil {
 		return fmt.Errorf("store the status of the zone %s: %w", zone, err)
 	}
@@ -83,15 +79,17 @@ func (s *Service) updateStatus(ctx context.Context, zone string, change func(*zo
 func (s *Service) removeLeftovers(ctx context.Context, v catalog.View) error {
 	var leftovers []catalog.SettingChange
 	err := errors.Join(
-		eachRecord(v, challengeSetting, func(name string, c *challenge, revision uint64) {
-			if s.o.Now().After(c.Expires) {
-				leftovers = append(leftovers, catalog.SettingChange{Name: challengeSetting + name, Expected: &revision})
+		challengeSetting.Scan(v, "", func(c db.Row[challenge]) error {
+			if s.o.Now().After(c.Value.Expires) {
+				leftovers = append(leftovers, challengeSetting.Change(c.Key, nil, c.Revision))
 			}
+			return nil
 		}),
-		eachRecord(v, statusSetting, func(name string, _ *zoneStatus, revision uint64) {
-			if _, err := v.Setting(zoneSetting + name); errors.Is(err, catalog.ErrNotFound) {
-				leftovers = append(leftovers, catalog.SettingChange{Name: statusSetting + name, Expected: &revision})
+		statusSetting.Scan(v, "", func(status db.Row[zoneStatus]) error {
+			if _, err := zoneSetting.Get(v, status.Key); errors.Is(err, db.ErrNotFound) {
+				leftovers = append(leftovers, statusSetting.Change(status.Key, nil, status.Revision))
 			}
+			return nil
 		}),
 	)
 	for _, change := range leftovers {

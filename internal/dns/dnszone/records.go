@@ -12,7 +12,7 @@ import (
 	"grange/internal/dns/dnszone/zonefile"
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // ownRecords are the records that operators have added to a zone.
@@ -22,31 +22,31 @@ type ownRecords struct {
 }
 
 func loadRecords(v catalog.View, zone string) (all []dns.RR, revision uint64, _ error) {
-	stored, revision, err := loadOptional[ownRecords](v, recordsSetting+zone)
+	stored, err := recordsSetting.GetOrZero(v, zone)
 	if err != nil {
 		return nil, 0, err
 	}
-	for _, line := range stored.Lines {
+	for _, line := range stored.Value.Lines {
 		rr, err := zonefile.ParseLine(line)
 		if err != nil {
 			return nil, 0, fmt.Errorf("zone %s: %w", zone, err)
 		}
 		all = append(all, rr)
 	}
-	return all, revision, nil
+	return all, stored.Revision, nil
 }
 
-func encodeRecords(records []dns.RR) ([]byte, error) {
+func storedRecords(records []dns.RR) (*ownRecords, error) {
 	var stored ownRecords
 	for _, rr := range records {
 		stored.Lines = append(stored.Lines, strings.ReplaceAll(rr.String(), "\t", " "))
 	}
-	value := record.Encode(&stored)
+	value := db.Encode(&stored)
 	if len(value) > catalog.SettingMax {
 		return nil, refuse("the own records of a zone take at most %d KiB as text; these would take %d",
 			catalog.SettingMax>>10, len(value)>>10+1)
 	}
-	return value, nil
+	return &stored, nil
 }
 
 // editRecords stores what edit makes of a zone's own records. detail is for the audit log.
@@ -63,8 +63,8 @@ func (s *Service) editRecords(
 		if err != nil {
 			return err
 		}
-		value, err := encodeRecords(own)
-		e.Set(recordsSetting+z.Name, value, revision)
+		stored, err := storedRecords(own)
+		e.Write(recordsSetting.Change(z.Name, stored, revision))
 		e.Note(audit.Entry{Action: audit.DNSZoneChanged, Name: z.Name, Detail: fmt.Sprintf("%.200s", detail)})
 		return err
 	})

@@ -142,7 +142,7 @@ func (s *Service) logged(task string, step func(context.Context) error) func(con
 }
 
 func (s *Service) inUse() bool {
-	first, _, _ := s.o.Catalog.View().Settings(catalog.Page{Prefix: zoneSetting, Max: 1}) // unreadable: nothing to serve
+	first, _, _ := s.o.Catalog.View().Settings(catalog.Page{Prefix: zonePrefix, Max: 1}) // unreadable: nothing to serve
 	return len(first) > 0 || s.o.AtProvider("")
 }
 

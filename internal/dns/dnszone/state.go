@@ -13,6 +13,7 @@ import (
 	"grange/internal/dns/dnszone/zonefile"
 	"grange/internal/mail/mta"
 	"grange/internal/netx/route"
+	"grange/internal/store/db"
 	"grange/internal/web/site"
 )
 
@@ -79,7 +80,7 @@ func parent(name string) string {
 
 func (s *Service) loadState(v catalog.View, revision uint64) (*state, error) {
 	st := &state{revision: revision, zones: map[string]*zoneState{}}
-	zones, err := loadZones(v)
+	zones, err := zoneSetting.List(v)
 	if err != nil {
 		return nil, err
 	}
@@ -98,8 +99,9 @@ func (s *Service) loadState(v catalog.View, revision uint64) (*state, error) {
 	if err := st.addMailDomains(v, profiles, s.o.MailRecords); err != nil {
 		return nil, err
 	}
-	err = eachRecord(v, challengeSetting, func(_ string, c *challenge, _ uint64) {
-		st.addFixed(Certificates, challengeLabel+c.Domain, dns.TypeTXT, c.Value, challengeTTL)
+	err = challengeSetting.Scan(v, "", func(c db.Row[challenge]) error {
+		st.addFixed(Certificates, challengeLabel+c.Value.Domain, dns.TypeTXT, c.Value.Value, challengeTTL)
+		return nil
 	})
 	return st, err
 }
@@ -109,11 +111,11 @@ func loadZoneState(v catalog.View, z *Zone) (*zoneState, error) {
 	if err != nil {
 		return nil, err
 	}
-	status, _, err := loadOptional[zoneStatus](v, statusSetting+z.Name)
+	status, err := statusSetting.GetOrZero(v, z.Name)
 	if err != nil {
 		return nil, err
 	}
-	loaded := &zoneState{Zone: z, own: own, status: *status}
+	loaded := &zoneState{Zone: z, own: own, status: *status.Value}
 	if z.SigningKey != nil {
 		loaded.signer, err = authority.NewSigner(z.origin(), z.SigningKey)
 	}
@@ -134,9 +136,11 @@ func (s *Service) loadProfiles(v catalog.View) (all []Profile, _ error) {
 	for _, node := range slices.Compact(ids) {
 		stored := &s.o.Profile
 		if node != s.o.Node {
-			if stored, _, err = loadOptional[Profile](v, profileSetting+node); err != nil {
+			row, err := profileSetting.GetOrZero(v, node)
+			if err != nil {
 				return nil, err
 			}
+			stored = row.Value
 		}
 		all = append(all, *stored)
 	}

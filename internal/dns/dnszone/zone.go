@@ -20,22 +20,24 @@ import (
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/lib/format"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
-// Prefixes of settings in the catalog.
-const (
-	zoneSetting      = "secret/dns/zone/"
-	recordsSetting   = "dns/records/"
-	statusSetting    = "dns/status/"
-	profileSetting   = "dns/node/"
-	challengeSetting = "dns/challenge/"
+const zonePrefix = "secret/dns/zone/"
+
+// The settings in the catalog.
+var (
+	zoneSetting      = db.Setting[Zone]{Prefix: zonePrefix}            // by zone
+	recordsSetting   = db.Setting[ownRecords]{Prefix: "dns/records/"}  // by zone
+	statusSetting    = db.Setting[zoneStatus]{Prefix: "dns/status/"}   // by zone
+	profileSetting   = db.Setting[Profile]{Prefix: "dns/node/"}        // by node id
+	challengeSetting = db.Setting[challenge]{Prefix: "dns/challenge/"} // by challengeKey
 )
 
 const (
 	maxZones       = 500
 	maxSecondaries = 8
-	maxZoneName    = catalog.NameMax - len(zoneSetting)
+	maxZoneName    = catalog.NameMax - len(zonePrefix)
 )
 
 // ErrNotFound reports that there is no such zone, record or secondary.
@@ -82,31 +84,6 @@ func domainName(text string) (string, error) {
 	return name, nil
 }
 
-// eachRecord decodes the settings below a prefix, and visits them with the rest of their name.
-func eachRecord[T any](v catalog.View, prefix string, visit func(name string, one *T, revision uint64)) error {
-	return v.EachSetting(prefix, func(s catalog.Setting) error {
-		one, err := record.Decode[T](s.Value, "setting "+s.Name)
-		if err == nil {
-			visit(strings.TrimPrefix(s.Name, prefix), one, s.Revision)
-		}
-		return err
-	})
-}
-
-// loadOptional reads a setting; the zero value with revision 0 if there is none.
-func loadOptional[T any](v catalog.View, name string) (*T, uint64, error) {
-	one, revision, err := record.Setting[T](v, name)
-	if errors.Is(err, record.ErrNotFound) {
-		return new(T), 0, nil
-	}
-	return one, revision, err
-}
-
-func loadZones(v catalog.View) (all []*Zone, err error) {
-	err = eachRecord(v, zoneSetting, func(_ string, z *Zone, _ uint64) { all = append(all, z) })
-	return all, err
-}
-
 // ZoneOptions are the choices for a new zone.
 type ZoneOptions struct {
 	// ServerDomain defaults to that of the oldest zone, so that only one domain needs glue records, else to the zone.
@@ -125,7 +102,7 @@ func (s *Service) AddZone(ctx context.Context, by people.Actor, domain string, o
 		return "", err
 	}
 	return name, s.amend(ctx, by, func(e *people.Amendment) error {
-		others, err := loadZones(e.View)
+		others, err := zoneSetting.List(e.View)
 		switch {
 		case err != nil:
 			return err
@@ -141,7 +118,7 @@ func (s *Service) AddZone(ctx context.Context, by people.Actor, domain string, o
 				ServerDomain
 		}
 		added.ServerDomain = cmp.Or(added.ServerDomain, name)
-		e.Set(zoneSetting+name, record.Encode(&added), 0)
+		e.Write(zoneSetting.Change(name, &added, 0))
 		e.Note(audit.Entry{Action: audit.DNSZoneAdded, Name: name})
 		return nil
 	})
@@ -169,18 +146,18 @@ func (s *Service) amendZone(
 		return err
 	}
 	return s.amend(ctx, by, func(e *people.Amendment) error {
-		z, revision, err := loadOptional[Zone](e.View, zoneSetting+name)
-		if revision == 0 {
+		stored, err := zoneSetting.GetOrZero(e.View, name)
+		z := stored.Value
+		if stored.Revision == 0 {
 			return cmp.Or(err, noZone(name))
 		}
 		if err := change(e, z); err != nil {
 			return err
 		}
-		var value []byte
-		if z.Name != "" {
-			value = record.Encode(z)
+		if z.Name == "" {
+			z = nil
 		}
-		e.Set(zoneSetting+name, value, revision)
+		e.Write(zoneSetting.Change(name, z, stored.Revision))
 		return nil
 	})
 }
@@ -226,7 +203,7 @@ func (s *Service) ChangeZone(ctx context.Context, by people.Actor, domain string
 // RemoveZone removes a zone with its records and keys, unless it has the names of another zone's name servers.
 func (s *Service) RemoveZone(ctx context.Context, by people.Actor, domain string) error {
 	return s.amendZone(ctx, by, domain, func(e *people.Amendment, z *Zone) error {
-		others, err := loadZones(e.View)
+		others, err := zoneSetting.List(e.View)
 		if err != nil {
 			return err
 		}
@@ -236,9 +213,9 @@ func (s *Service) RemoveZone(ctx context.Context, by people.Actor, domain string
 					"the name servers of %s are named in %s: change that first with \"grange dns zone change\"", other.Name, z.Name)
 			}
 		}
-		_, revision, err := loadOptional[ownRecords](e.View, recordsSetting+z.Name)
-		if revision != 0 {
-			e.Set(recordsSetting+z.Name, nil, revision)
+		own, err := recordsSetting.GetOrZero(e.View, z.Name)
+		if own.Revision != 0 {
+			e.Write(recordsSetting.Change(z.Name, nil, own.Revision))
 		}
 		e.Note(audit.Entry{Action: audit.DNSZoneRemoved, Name: z.Name})
 		*z = Zone{}

@@ -172,14 +172,16 @@ func TestASecondaryIsNotifiedAndLosesItsKey(t *testing.T) {
 }
 
 func TestAGatewayCanStoreOnlyChallenges(t *testing.T) {
-	for _, prefix := range []string{zoneSetting, recordsSetting, statusSetting, profileSetting, challengeSetting} {
+	for _, prefix := range []string{
+		zonePrefix, recordsSetting.Prefix, statusSetting.Prefix, profileSetting.Prefix, challengeSetting.Prefix,
+	} {
 		command, err := proto.Marshal(&catalogpb.Command{
 			Change: &catalogpb.Command_SetSetting{SetSetting: &catalogpb.SetSetting{Name: prefix + "example.org"}},
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := catalog.OnlyServes(id.Node{1}, command); (err == nil) != (prefix == challengeSetting) {
+		if err := catalog.OnlyServes(id.Node{1}, command); (err == nil) != (prefix == challengeSetting.Prefix) {
 			t.Errorf("%s: %v", prefix, err)
 		}
 	}

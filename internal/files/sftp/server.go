@@ -12,6 +12,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -30,7 +31,7 @@ import (
 	"grange/internal/lib/panics"
 	"grange/internal/lib/quorum"
 	"grange/internal/netx/tcpserver"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
@@ -43,8 +44,6 @@ const (
 	idleTime = 30 * time.Minute
 	// checkEvery is how soon a connection is closed whose login has ended. Its requests fail at once.
 	checkEvery = 5 * time.Second
-
-	hostKeySetting = "secret/sftp/host"
 
 	staleNotice = "This server is cut off from the other sites. Your files may be out of date, and are read-only.\r\n"
 )
@@ -84,27 +83,22 @@ func New(o Options) *Server {
 // Drain does nothing: the protocol cannot ask clients to connect anew.
 func (*Server) Drain(context.Context) {}
 
+var hostKeySetting = db.Setting[hostKey]{Prefix: "secret/sftp/host"}
+
 type hostKey struct {
 	Seed [ed25519.SeedSize]byte `json:"ed25519"`
 }
 
 // HostKey is the one by which clients know all nodes of the cluster. It is drawn when it is first needed.
 func HostKey(ctx context.Context, c *catalog.Client) (ssh.Signer, error) {
-	k, _, err := record.Setting[hostKey](c.View(), hostKeySetting)
-	if errors.Is(err, record.ErrNotFound) {
+	k, err := hostKeySetting.Get(c.View(), "")
+	if errors.Is(err, db.ErrNotFound) {
 		k = new(hostKey)
 		_, _ = rand.Read(k.Seed[:]) // never fails
-		_, err = c.SetSetting(ctx, catalog.SettingChange{
-			Name: hostKeySetting, Value: record.Encode(k), Expected: new(uint64),
-		})
-	}
-	if errors.Is(err, catalog.ErrConflict) { // another node was first
-		if _, err = c.Read(ctx); err == nil {
-			k, _, err = record.Setting[hostKey](c.View(), hostKeySetting)
-		}
+		k, err = hostKeySetting.GetOrCreate(ctx, c, "", k)
 	}
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("load the SSH host key: %w", err)
 	}
 	return ssh.NewSignerFromKey(ed25519.NewKeyFromSeed(k.Seed[:]))
 }

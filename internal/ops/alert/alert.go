@@ -14,13 +14,12 @@ import (
 	"grange/internal/lib/id"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/phrase"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
 	// version is that of messages and of calls between nodes.
-	version      = 1
-	entrySetting = catalog.AlertSettings + "entry/"
+	version = 1
 	// clusterTimeout is how long the catalog or another node is waited for.
 	clusterTimeout = 3 * time.Second
 	// probesWanted is at how many looks in a row a node without a majority must reach a target before it tells it. If its
@@ -31,6 +30,9 @@ const (
 
 // FailingKind is the kind of the finding that a target, its subject, takes no messages. The other targets are told.
 const FailingKind = "alerts-fail"
+
+// entrySetting holds the ledger, by the key of each finding.
+var entrySetting = db.Setting[Entry]{Prefix: catalog.AlertSettings + "entry/"}
 
 // Catalog is what alerts need of a *catalog.Client.
 type Catalog interface {
@@ -113,7 +115,7 @@ func (a *Alerts) look(ctx context.Context) {
 	if a.looks++; a.looks <= settleLooks {
 		return // a node that starts again and again must not keep the others from telling so
 	}
-	targets, err := readAll[Target](a.o.Catalog.View(), targetSetting)
+	targets, err := targetSetting.List(a.o.Catalog.View())
 	if err != nil {
 		a.o.Logger.LogAttrs(ctx, slog.LevelWarn, "targets of alerts cannot be read", slog.Any("error", err))
 	}
@@ -237,7 +239,7 @@ func (a *Alerts) merge(entries ...Entry) ledger {
 
 // load merges the ledger of this node's replica of the catalog, and returns it as it is there.
 func (a *Alerts) load() ledger {
-	entries, _ := readAll[Entry](a.o.Catalog.View(), entrySetting) // what cannot be read is told again, at worst
+	entries, _ := entrySetting.List(a.o.Catalog.View()) // what cannot be read is told again, at worst
 	stored := ledger{}
 	for _, e := range entries {
 		stored[e.Finding.key()] = *e
@@ -250,17 +252,18 @@ func (a *Alerts) load() ledger {
 func (a *Alerts) save(ctx context.Context, stored ledger) {
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
-	changes := map[string][]byte{}
+	changes := map[string]*Entry{} // nil deletes
 	for key := range stored {
 		changes[key] = nil
 	}
 	for key, e := range a.merge() {
-		if changes[key] = record.Encode(&e); bytes.Equal(changes[key], record.Encode(new(stored[key]))) {
+		changes[key] = &e
+		if bytes.Equal(db.Encode(&e), db.Encode(new(stored[key]))) {
 			delete(changes, key)
 		}
 	}
-	for key, value := range changes {
-		_, err := a.o.Catalog.SetSetting(ctx, catalog.SettingChange{Name: entrySetting + key, Value: value})
+	for key, e := range changes {
+		err := entrySetting.Set(ctx, a.o.Catalog, key, e)
 		if err != nil && !errors.Is(err, catalog.ErrLimit) {
 			a.o.Logger.LogAttrs(ctx, slog.LevelDebug, "the ledger of alerts is not written yet", slog.Any("error", err))
 			return

@@ -17,7 +17,6 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/id"
 	"grange/internal/lib/phrase"
-	"grange/internal/store/record"
 	"grange/internal/store/storetest"
 )
 
@@ -276,7 +275,7 @@ func TestALineThatComesBackRaisesNoAlarm(t *testing.T) {
 	defer back.Close()
 	target, _ := w.nodes[0].target(t.Context(), "hook")
 	target.URL = back.URL
-	_, err := w.SetSetting(t.Context(), catalog.SettingChange{Name: targetSetting + "hook", Value: record.Encode(target)})
+	err := targetSetting.Set(t.Context(), w, "hook", target)
 	if err != nil {
 		t.Fatal(err)
 	}

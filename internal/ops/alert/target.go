@@ -15,8 +15,8 @@ import (
 	"unicode"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/store/db"
 	"grange/internal/store/notify"
-	"grange/internal/store/record"
 )
 
 // Errors whose texts are for operators.
@@ -39,9 +39,8 @@ const (
 )
 
 const (
-	targetSetting = catalog.AlertSettings + "target/"
-	targetsMax    = 16
-	fieldMax      = 2000 // bytes
+	targetsMax = 16
+	fieldMax   = 2000 // bytes
 )
 
 // TargetSettings are what an operator says of a target.
@@ -139,29 +138,19 @@ func (s *TargetSettings) addresses() (from *mail.Address, to []*mail.Address, er
 	return from, to, nil
 }
 
-// readAll reads the records whose names begin with a prefix, by name.
-func readAll[T any](v catalog.View, prefix string) (all []*T, err error) {
-	err = v.EachSetting(prefix, func(s catalog.Setting) error {
-		one, err := record.Decode[T](s.Value, s.Name)
-		if err == nil {
-			all = append(all, one)
-		}
-		return err
-	})
-	return all, err
-}
+var targetSetting = db.Setting[Target]{Prefix: catalog.AlertSettings + "target/"} // by name
 
 // Targets lists the targets by name. Without a majority they are those that this node knows.
 func (a *Alerts) Targets(ctx context.Context) ([]*Target, error) {
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
 	_, _ = a.o.Catalog.Read(ctx) // catches up, if it can
-	return readAll[Target](a.o.Catalog.View(), targetSetting)
+	return targetSetting.List(a.o.Catalog.View())
 }
 
 // HasTargets reports whether this node's replica of the catalog has any.
 func (a *Alerts) HasTargets() bool {
-	all, err := readAll[Target](a.o.Catalog.View(), targetSetting)
+	all, err := targetSetting.List(a.o.Catalog.View())
 	return err == nil && len(all) > 0
 }
 
@@ -180,10 +169,8 @@ func (a *Alerts) Add(ctx context.Context, s TargetSettings) (*Target, error) {
 		return nil, fmt.Errorf("%w: there are %d targets already", ErrInvalid, len(all))
 	}
 	t := &Target{ID: rand.Text()[:10], Created: a.o.Now().UTC(), TargetSettings: s}
-	_, err := a.o.Catalog.SetSetting(ctx, catalog.SettingChange{
-		Name: targetSetting + t.Name, Value: record.Encode(t), Expected: new(uint64(0)),
-	})
-	if errors.Is(err, catalog.ErrConflict) {
+	err := targetSetting.Create(ctx, a.o.Catalog, t.Name, t)
+	if errors.Is(err, db.ErrExists) {
 		return nil, ErrExists
 	}
 	return t, err
@@ -202,8 +189,7 @@ func (a *Alerts) Remove(ctx context.Context, name string) error {
 	if _, err := a.target(ctx, name); errors.Is(err, ErrNotFound) {
 		return err
 	}
-	_, err := a.o.Catalog.SetSetting(ctx, catalog.SettingChange{Name: targetSetting + name})
-	return err
+	return targetSetting.Set(ctx, a.o.Catalog, name, nil)
 }
 
 // Test sends a target a test message from this node, or the weekly letter as it would be now.

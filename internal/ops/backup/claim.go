@@ -177,7 +177,7 @@ func (r *restore) removeSetup(ctx context.Context, setup *unusedSetup) error {
 		return err
 	}
 	// A backup of the store as it was before says nothing about what it holds from now on.
-	for _, prefix := range slices.Concat(people.SettingPrefixes, []string{LastSetting, drillSetting}) {
+	for _, prefix := range slices.Concat(people.SettingPrefixes, []string{LastSetting, drillSetting.Prefix}) {
 		err := v.EachRevision(prefix, func(name string, _ uint64) error {
 			_, err := r.o.Catalog.SetSetting(ctx, catalog.SettingChange{Name: name})
 			return err

@@ -9,14 +9,13 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/format"
 	"grange/internal/ops/backup/repo"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
-const (
-	drillSetting = "backup/drill"
-	// maxFailureBytes bounds LastDrill.Failure.
-	maxFailureBytes = 500
-)
+var drillSetting = db.Setting[LastDrill]{Prefix: "backup/drill"}
+
+// maxFailureBytes bounds LastDrill.Failure.
+const maxFailureBytes = 500
 
 // LastDrill is the last restore drill of a cluster's own last backup.
 type LastDrill struct {
@@ -28,8 +27,8 @@ type LastDrill struct {
 
 // LastDrillOf returns nil if there never was a drill.
 func LastDrillOf(v catalog.View) (*LastDrill, error) {
-	last, _, err := record.Setting[LastDrill](v, drillSetting)
-	if errors.Is(err, record.ErrNotFound) {
+	last, err := drillSetting.Get(v, "")
+	if errors.Is(err, db.ErrNotFound) {
 		return nil, nil
 	}
 	return last, err
@@ -47,8 +46,7 @@ func (j *Job) rememberDrill(ctx context.Context, report *DrillReport, aborted er
 		last.Failure = report.Failures[0]
 	}
 	last.Failure = last.Failure[:min(len(last.Failure), maxFailureBytes)]
-	change := catalog.SettingChange{Name: drillSetting, Value: record.Encode(&last)}
-	if _, err := j.o.Catalog.SetSetting(ctx, change); err != nil {
+	if err := drillSetting.Set(ctx, j.o.Catalog, "", &last); err != nil {
 		return fmt.Errorf("record the restore drill: %w", err)
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -13,10 +12,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"grange/internal/cluster/catalog"
-	"grange/internal/cluster/index/item"
 	"grange/internal/cluster/index/object"
 	"grange/internal/lib/panics"
 	"grange/internal/store"
+	"grange/internal/store/db"
 )
 
 // releases is the partition of the items that note the releases of a site, each under its number.
@@ -48,50 +47,32 @@ func (r *Release) Is(secret string) bool {
 
 func releaseKey(number uint64) string { return fmt.Sprintf("%012d", number) }
 
-func readRelease(i *store.Item) (r Release, err error) {
-	if err := json.Unmarshal(i.Values[len(i.Values)-1].Data, &r); err != nil {
-		return r, fmt.Errorf("read release %s: %w", i.Key, err)
-	}
-	return r, nil
+var releaseTable = db.Table[Release]{Codec: db.PlainJSON[Release]{}}
+
+func releasesOf(from *store.Store, b *catalog.Bucket) db.Partition {
+	return db.Partition{Store: from, Bucket: b, Key: releases}
 }
 
 // Releases tells the releases of a site, the newest first.
 func (s *Sites) Releases(ctx context.Context, one *Site) (all []Release, err error) {
-	q := item.Range{Partition: releases, Reverse: true, Limit: ReleasesShown}
-	for {
-		page, err := s.o.Store.Items(ctx, one.Bucket, q, s.reader(one.Bucket))
-		if err != nil {
-			return nil, err
-		}
-		for i := range page.Items {
-			r, err := readRelease(&page.Items[i])
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, r)
-		}
-		if !page.More || len(all) >= ReleasesShown {
-			return all, nil
-		}
-		q.Span = item.Span{To: page.Next + "\x00", Bounded: true}
+	newest := db.Query{Reverse: true, Limit: ReleasesShown}
+	err = releaseTable.ScanRows(ctx, releasesOf(s.o.Store, one.Bucket), newest, func(row db.Row[Release]) error {
+		all = append(all, *row.Value)
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list releases: %w", err)
 	}
-}
-
-func (s *Sites) reader(b *catalog.Bucket) store.ItemReader {
-	return store.ItemReader{Opener: store.Opener{Account: b.Account}}
+	return all, nil
 }
 
 // Release looks a release up. ErrNoRelease reports that there is none.
-func (s *Sites) Release(ctx context.Context, from *store.Store, b *catalog.Bucket, number uint64) (*Release, error) {
-	i, err := from.Item(ctx, b, releases, releaseKey(number), s.reader(b))
-	if errors.Is(err, store.ErrNoItem) || err == nil && i.Values[0].Deleted {
+func (*Sites) Release(ctx context.Context, from *store.Store, b *catalog.Bucket, number uint64) (*Release, error) {
+	r, err := releaseTable.Get(ctx, releasesOf(from, b), releaseKey(number))
+	if errors.Is(err, db.ErrNotFound) {
 		return nil, ErrNoRelease
 	}
-	if err != nil {
-		return nil, err
-	}
-	r, err := readRelease(i)
-	return &r, err
+	return r, err
 }
 
 // ErrNoRelease reports a number that no release of the site has.
@@ -100,34 +81,29 @@ var ErrNoRelease = errors.New("there is no such release")
 // note writes a release down, with the next number.
 func (s *Sites) note(ctx context.Context, b *catalog.Bucket, r Release) (*Release, error) {
 	r.Version, r.Time, r.Secret = 1, time.Now().UTC().Truncate(time.Second), strings.ToLower(rand.Text()[:12])
-	for {
+	err := db.Retry(ctx, func() error {
 		last, _, err := s.last(ctx, b)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		r.Number = last.Number + 1
-		text, err := json.Marshal(r)
-		if err != nil {
-			return nil, err
-		}
-		_, err = s.o.Store.ChangeItems(ctx, b, store.ItemChange{
-			Partition: releases, Account: b.Account,
-			Writes: []store.ItemWrite{{Key: releaseKey(r.Number), Data: text, Condition: item.Condition{Rule: item.Absent}}},
-		})
-		if !errors.Is(err, store.ErrPrecondition) {
-			return &r, err
-		}
+		return releasesOf(s.o.Store, b).Commit(ctx, releaseTable.Write(releaseKey(r.Number), &r, db.IfRevision(0)))
+	})
+	if err != nil {
+		return nil, fmt.Errorf("record the release: %w", err)
 	}
+	return &r, nil
 }
 
 // last is the newest release, and the place of the write that noted it; zero: there is none.
 func (s *Sites) last(ctx context.Context, b *catalog.Bucket) (r Release, noted uint64, err error) {
-	page, err := s.o.Store.Items(ctx, b, item.Range{Partition: releases, Reverse: true, Limit: 1}, s.reader(b))
-	if err != nil || len(page.Items) == 0 {
-		return r, 0, err
-	}
-	r, err = readRelease(&page.Items[0])
-	return r, page.Items[0].Revision, err
+	newest := db.Query{Reverse: true, Limit: 1}
+	err = releaseTable.ScanRows(ctx, releasesOf(s.o.Store, b), newest, func(row db.Row[Release]) error {
+		r = *row.Value
+		noted = row.Revision
+		return nil
+	})
+	return r, noted, err
 }
 
 // noteOthers makes a release of what other programs have changed since the last one, so that there is a way back to it,
@@ -241,12 +217,12 @@ func (s *Sites) Rollback(ctx context.Context, name string, number uint64) (*Rele
 	if err != nil {
 		return nil, err
 	}
-	for {
-		r, err := s.goBack(ctx, one.Bucket, to)
-		if !errors.Is(err, store.ErrPrecondition) { // else somebody changed a file meanwhile
-			return r, err
-		}
-	}
+	var made *Release
+	err = db.Retry(ctx, func() (err error) { // a conflict: somebody changed a file meanwhile
+		made, err = s.goBack(ctx, one.Bucket, to)
+		return err
+	})
+	return made, err
 }
 
 func (s *Sites) goBack(ctx context.Context, b *catalog.Bucket, to *Release) (*Release, error) {

@@ -28,6 +28,7 @@ import (
 	"grange/internal/lib/phrase"
 	"grange/internal/store"
 	"grange/internal/store/access"
+	"grange/internal/store/db"
 	"grange/internal/web/hostname"
 	"grange/internal/web/website"
 )
@@ -262,31 +263,35 @@ func (s *Sites) change(ctx context.Context, name string, f func(*Site) error) (*
 	if err := s.allowSettings(ctx); err != nil {
 		return nil, err
 	}
-	for {
-		one, err := s.Site(ctx, name)
-		if err != nil {
-			return nil, err
+	var one *Site
+	err := db.Retry(ctx, func() (err error) {
+		if one, err = s.Site(ctx, name); err != nil {
+			return err
 		}
 		old, there := one.Bucket.Config[document]
 		if err := f(one); err != nil {
-			return nil, err
+			return err
 		}
 		one.Version = settingsVersion
 		text, err := json.Marshal(one.Settings)
 		if err != nil {
-			return nil, err
+			return fmt.Errorf("encode the settings of site %s: %w", name, err)
 		}
 		_, err = s.o.Catalog.SetDocument(ctx, catalog.DocumentChange{
 			Bucket: one.Bucket.ID, Name: document, Content: text,
 			Expect: &catalog.Expect{SHA256: sha256.Sum256(old), None: !there},
 		})
-		if !errors.Is(err, catalog.ErrConflict) {
-			return one, err
+		if db.IsConflict(err) { // the next attempt must see the change that came first
+			if _, err := s.o.Catalog.Read(ctx); err != nil {
+				return fmt.Errorf("read the catalog: %w", err)
+			}
 		}
-		if _, err := s.o.Catalog.Read(ctx); err != nil { // somebody else was quicker
-			return nil, err
-		}
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
+	return one, nil
 }
 
 // Delete deletes a site with all its files and releases. What else its bucket holds keeps the bucket. One that was

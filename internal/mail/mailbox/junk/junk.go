@@ -8,6 +8,7 @@ package junk
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -17,13 +18,12 @@ import (
 	"grange/internal/mail/mailbox"
 	"grange/internal/mail/message"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
 	bucket    = catalog.SystemBucket + "junk"
 	partition = "junk"
-	modelKey  = "model"
 
 	// threshold is the probability from which on a message is junk. To lose a good one is much worse than to see a bad.
 	threshold = 0.9
@@ -34,6 +34,8 @@ const (
 	// dailyMax is how many messages a node learns from one mailbox in a day.
 	dailyMax = 200
 )
+
+var modelTable = db.Table[[]byte]{Prefix: "model", Codec: db.Bytes{}} // one row
 
 // lesson is what somebody has said of some messages.
 type lesson struct {
@@ -85,7 +87,7 @@ func (c *Classifier) IsJunk(ctx context.Context, content message.Content) bool {
 	}
 	c.mu.Unlock()
 	if b := c.store.RememberedBucket(bucket); old && b != nil {
-		if stored, _, err := c.read(ctx, b); err == nil {
+		if stored, err := c.read(ctx, b); err == nil {
 			m = c.use(stored)
 		}
 	}
@@ -103,16 +105,15 @@ func (c *Classifier) use(m model) model {
 	return m
 }
 
-func (c *Classifier) read(ctx context.Context, b *catalog.Bucket) (model, uint64, error) {
-	i, err := c.store.Item(ctx, b, partition, modelKey, store.ItemReader{})
-	if errors.Is(err, store.ErrNoItem) || err == nil && i.Values[0].Deleted {
-		return newModel(), 0, nil
+func (c *Classifier) read(ctx context.Context, b *catalog.Bucket) (model, error) {
+	raw, err := modelTable.Get(ctx, db.Partition{Store: c.store, Bucket: b, Key: partition}, "")
+	if errors.Is(err, db.ErrNotFound) {
+		return newModel(), nil
 	}
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	m := model(i.Values[0].Data)
-	return m, i.Revision, m.check()
+	return *raw, model(*raw).check()
 }
 
 // Learn takes in what was judged since the last time, for all nodes. With nothing to learn it does nothing.
@@ -133,25 +134,28 @@ func (c *Classifier) Learn(ctx context.Context) error {
 	if len(examples) == 0 {
 		return nil
 	}
-	b, err := c.store.SystemBucket(ctx, bucket)
+	items, err := db.SystemPartition(ctx, c.store, bucket, partition)
 	if err != nil {
 		return err
 	}
-	for items := (record.Partition{Store: c.store, Bucket: b, Key: partition}); ; {
-		m, revision, err := c.read(ctx, b)
-		if err != nil {
+	learnt, err := modelTable.Upsert(ctx, items, "", func(raw *[]byte, exists bool) error {
+		if !exists {
+			*raw = newModel()
+		}
+		m := model(*raw)
+		if err := m.check(); err != nil {
 			return err
 		}
 		for _, e := range examples {
 			m.learn(e.features, e.junk)
 		}
-		if err = items.Change(ctx, store.ItemWrite{Key: modelKey, Data: m, Condition: record.AsRead(revision)}); err == nil {
-			c.use(m)
-		}
-		if !errors.Is(err, store.ErrPrecondition) {
-			return err
-		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("train the junk filter: %w", err)
 	}
+	c.use(*learnt)
+	return nil
 }
 
 // examples leaves out what cannot be read any more.

@@ -12,7 +12,7 @@ import (
 	"grange/internal/lib/panics"
 	"grange/internal/mail/imapwire"
 	"grange/internal/mail/mailbox"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // State is how an import by IMAP stands.
@@ -53,7 +53,7 @@ func (i *Importer) Progress(ctx context.Context, m *mailbox.Mailbox) (*Progress,
 	if err != nil || len(raw) == 0 {
 		return nil, err
 	}
-	p, err := record.Decode[Progress](raw, progressDocument)
+	p, err := db.Decode[Progress](raw, progressDocument)
 	if err == nil && p.State == Running && i.o.Now().Sub(p.At) > silenceMax {
 		p.State = Broken
 	}
@@ -63,9 +63,9 @@ func (i *Importer) Progress(ctx context.Context, m *mailbox.Mailbox) (*Progress,
 // Stop ends an import by IMAP within seconds, on whichever node it runs.
 func Stop(ctx context.Context, m *mailbox.Mailbox) error {
 	return m.ChangeDocument(ctx, progressDocument, func(raw []byte) ([]byte, error) {
-		if p, err := record.Decode[Progress](raw, progressDocument); err == nil && p.State == Running {
+		if p, err := db.Decode[Progress](raw, progressDocument); err == nil && p.State == Running {
 			p.State, p.Run = Broken, ""
-			raw = record.Encode(p)
+			raw = db.Encode(p)
 		}
 		return raw, nil
 	})
@@ -96,7 +96,7 @@ func (i *Importer) Fetch(ctx context.Context, m *mailbox.Mailbox, a Account) err
 	}
 	job, cancel := context.WithTimeout(job, fetchLasts)
 	context.AfterFunc(job, func() { _ = f.client.Close() })
-	err = m.ChangeDocument(ctx, progressDocument, func([]byte) ([]byte, error) { return record.Encode(&f.progress), nil })
+	err = m.ChangeDocument(ctx, progressDocument, func([]byte) ([]byte, error) { return db.Encode(&f.progress), nil })
 	if err != nil {
 		cancel()
 		w.end()
@@ -144,10 +144,10 @@ func (f *fetch) tell(ctx context.Context, s State) error {
 	f.mu.Unlock()
 	now.State, now.At = s, f.o.Now()
 	return f.mailbox.ChangeDocument(ctx, progressDocument, func(raw []byte) ([]byte, error) {
-		if old, err := record.Decode[Progress](raw, progressDocument); err != nil || old.Run != now.Run {
+		if old, err := db.Decode[Progress](raw, progressDocument); err != nil || old.Run != now.Run {
 			return nil, errStopped
 		}
-		return record.Encode(&now), nil
+		return db.Encode(&now), nil
 	})
 }
 
