@@ -92,16 +92,16 @@ Grange serves S3 on $url, with its data in $dir/data. Ctrl-C stops it.
     $program site create blog --account $GRANGE_ACCESS_KEY
     $program site deploy FOLDER blog
 
-  Mail, once you have a password: in the console, or by IMAP at $imap and SMTP at $submission (docs/members/mail.md)
+  Mail, once you have a password: in the console, or by IMAP at $imap and SMTP at $submission (docs/members/mail-apps.md)
     $program mail domain add grange.test
     $program mail address add me@grange.test --person me
     printf 'Subject: Hello\r\n\r\nIt works.\r\n' | curl -s smtp://$smtp --mail-rcpt me@grange.test -T -
 
-  Calendars and contacts at http://$dav, and files at http://$dav/files/, as me with your password (docs/members/files.md)
+  Calendars and contacts at http://$dav, and files at http://$dav/files/, as me with your password (docs/members/devices.md)
     curl -u me -T README.md http://$dav/files/$GRANGE_BUCKET/
     sftp sftp://me@$sftp
 
-  Members, votes and books: turn them on in the console, under "Who does what" (docs/officers/association.md)
+  Members, votes and books: turn them on in the console, under "Who does what" (docs/officers/README.md)
 
   K2V, small values for programs: http://$k2v (docs/reference/k2v.md)
 

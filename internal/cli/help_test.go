@@ -55,7 +55,6 @@ var (
 	// mixedCaseNames are the products and protocols that look like Go identifiers.
 	mixedCaseNames = []string{
 		"CalDAV", "CardDAV", "WebDAV", "OpenTelemetry", "OpenID", "PeerTube", "PowerDNS", "PowerShell", "ManageSieve",
-		"StartTLS",
 	}
 )
 
@@ -117,6 +116,16 @@ func TestHelpAndGeneratedPagesUseStandardTerms(t *testing.T) {
 	for name, text := range texts {
 		for _, fault := range wordingFaults(text) {
 			t.Errorf("%s: %s", name, fault)
+		}
+	}
+}
+
+// These pages name operations and types of their protocols, which look like Go identifiers.
+func TestAPIPagesUseStandardTerms(t *testing.T) {
+	for _, page := range []string{"s3-coverage.md"} {
+		prose, _, _ := strings.Cut(readPage(t, referenceDir+page), "\n## Named behaviours") // the names of tests follow
+		for _, fault := range nonstandardTerms(prose) {
+			t.Errorf("%s: %s", page, fault)
 		}
 	}
 }

@@ -3,7 +3,7 @@
 // A [Sitting] is a roll with its proxies and its votes: an assembly, or one vote by itself. Each has a partition, and
 // each change of it is one association.Step. So nobody votes twice or too late, whichever nodes are asked.
 //
-// How ballots are kept secret is in mix.go, against whom in docs/officers/votes.md. The formats are in
+// How ballots are kept secret is in mix.go, against whom in docs/officers/secret-ballots.md. The formats are in
 // docs/formats/votes.md.
 package vote
 

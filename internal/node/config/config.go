@@ -85,8 +85,8 @@ type Config struct {
 	// For example "k2v.example.org". It applies to web.listen and web.tls_listen.
 	K2VDomain string `koanf:"k2v.domain" arg:"HOST"`
 
-	// LDAPListen: Listen address for LDAP with StartTLS, such as ":389".
-	// Clients on other machines must use StartTLS before they send a password, which requires tls.cert_file.
+	// LDAPListen: Listen address for LDAP with STARTTLS, such as ":389".
+	// Clients on other machines must use STARTTLS before they send a password, which requires tls.cert_file.
 	LDAPListen string `koanf:"ldap.listen"`
 	// LDAPTLSListen: Listen address for LDAPS (implicit TLS), such as ":636".
 	LDAPTLSListen string `koanf:"ldap.tls_listen"`

@@ -23,7 +23,7 @@ var fieldSummaries = map[string]string{
 	"NewBuckets":            "Access defaults of new buckets: \"closed\" or \"open\" (default \"closed\")",
 	"K2VListen":             "Listen address of the K2V key-value API, such as \":3904\"",
 	"K2VDomain":             "Host name at which the web listeners also serve K2V",
-	"LDAPListen":            "Listen address for LDAP with StartTLS, such as \":389\"",
+	"LDAPListen":            "Listen address for LDAP with STARTTLS, such as \":389\"",
 	"LDAPTLSListen":         "Listen address for LDAPS (implicit TLS), such as \":636\"",
 	"LDAPBase":              "Base DN of the LDAP directory",
 	"MailHost":              "Host name of the mail server, such as \"mail.example.org\"",

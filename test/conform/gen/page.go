@@ -144,9 +144,9 @@ func (s *sources) writeBehaviours(b *bytes.Buffer) {
 		all += len(t.behaviours)
 	}
 	fmt.Fprintf(b,
-		"\n## Named behaviours\n\nThese are the %d tests of `test/conform` by their names. Each runs through aws-sdk-go-v2 "+
-			"against the built program twice: on one node,\n"+
-			"and on three nodes in three zones, whose requests go to the nodes by turns (`make conform`).\n", all)
+		"\n## Named behaviours\n\nThese are the %d tests of `test/conform` (`make conform`). Each uses aws-sdk-go-v2 "+
+			"and runs twice: against one node,\n"+
+			"and against three nodes in three zones, with requests sent round-robin.\n", all)
 	for _, t := range s.tests {
 		fmt.Fprintf(b, "\n### %s\n\n", t.title())
 		for _, behaviour := range t.behaviours {
