@@ -1,161 +1,60 @@
 package admin
 
-import (
-	"context"
-	"errors"
-	"net/http"
+import "time"
 
-	"grange/internal/cluster/catalog"
-	"grange/internal/lib/id"
-	"grange/internal/store/access"
-)
-
-func toAccount(v catalog.View, a catalog.Account) (Account, error) {
-	told, err := access.ToldNewBuckets(v, access.NewBucketsOfAccount(a.ID))
-	return Account{
-		ID: a.ID.String(), Name: a.Name, Description: a.Description, Created: a.Created,
-		NewBuckets: string(told), BytesMax: a.BytesMax, Closed: a.Closed,
-	}, err
+// Account owns buckets and keys.
+type Account struct {
+	ID          string    `json:"id"` // S3's canonical id
+	Name        string    `json:"name"`
+	Description string    `json:"description,omitempty"`
+	Created     time.Time `json:"created"`
+	// NewBuckets is how open the account's buckets are when they are made: "open" or "closed"; empty: as the settings of
+	// the nodes say.
+	NewBuckets string `json:"new_buckets,omitempty"`
+	// BytesMax is how much all its buckets may hold together; 0: no limit.
+	BytesMax int64 `json:"bytes_max,omitempty"`
+	// Closed: whoever had it has left, or is kept out. Nothing signs for it, and nobody changes what it has.
+	Closed bool `json:"closed,omitempty"`
 }
 
-// findAccount looks up an account by name, or by id where no account has that name.
-func findAccount(v catalog.View, text string) (catalog.Account, error) {
-	a, err := v.AccountByName(text)
-	if !errors.Is(err, catalog.ErrNotFound) {
-		return a, err
-	}
-	if canonical, perr := id.ParseAccount(text); perr == nil {
-		if a, err := v.Account(canonical); !errors.Is(err, catalog.ErrNotFound) {
-			return a, err
-		}
-	}
-	return a, &Error{Code: NotFound, Message: "there is no account " + text}
+// AccountList is a page of accounts, by name.
+type AccountList struct {
+	Accounts []Account `json:"accounts"`
+	Next     string    `json:"next,omitempty"` // the "after" of the next page; empty on the last
 }
 
-// accountOf looks up the account that the path names.
-func (s *Server) accountOf(r *http.Request) (catalog.Account, error) {
-	v, err := s.o.Catalog.Read(r.Context())
-	if err != nil {
-		return catalog.Account{}, err
-	}
-	return findAccount(v, r.PathValue("account"))
+// NewAccount is the body of POST /v1/accounts.
+type NewAccount struct {
+	Name        string `json:"name"`
+	Description string `json:"description,omitempty"`
 }
 
-// accountName is the name of an account, for showing; an account that is gone has its id.
-func accountName(v catalog.View, a id.Account) (string, error) {
-	account, err := v.Account(a)
-	if errors.Is(err, catalog.ErrNotFound) {
-		return a.String(), nil
-	}
-	return account.Name, err
+// AccountChange is the body of PATCH /v1/accounts/{account}; what is absent stays.
+type AccountChange struct {
+	Name        *string `json:"name,omitempty"`
+	Description *string `json:"description,omitempty"`
+	NewBuckets  *string `json:"new_buckets,omitempty"` // "open", "closed", or "" for what the settings of the nodes say
+	BytesMax    *int64  `json:"bytes_max,omitempty"`   // 0: no limit
 }
 
-func (s *Server) listAccounts(r *http.Request) (any, error) {
-	p, err := pageOf(r)
-	if err != nil {
-		return nil, err
-	}
-	v, err := s.o.Catalog.Read(r.Context())
-	if err != nil {
-		return nil, err
-	}
-	accounts, next, err := v.Accounts(p)
-	if err != nil {
-		return nil, err
-	}
-	l := AccountList{Accounts: []Account{}, Next: next}
-	for _, a := range accounts {
-		shown, err := toAccount(v, a)
-		if err != nil {
-			return nil, err
-		}
-		l.Accounts = append(l.Accounts, shown)
-	}
-	return l, nil
+// User is a person or a program within an account. What its keys may do stands in its policies.
+type User struct {
+	ID       string    `json:"id"`
+	Name     string    `json:"name"`
+	ARN      string    `json:"arn"`     // by which a bucket's policy names it
+	Account  string    `json:"account"` // name
+	Created  time.Time `json:"created"`
+	Policies []string  `json:"policies"`       // names
+	Keys     []string  `json:"keys,omitempty"` // ids; not in lists
 }
 
-func (s *Server) createAccount(r *http.Request) (any, error) {
-	n, err := body[NewAccount](r)
-	if err != nil {
-		return nil, err
-	}
-	a, err := s.o.Catalog.CreateAccount(r.Context(), n.Name, n.Description)
-	if err != nil {
-		return nil, err
-	}
-	return s.shownAccount(r.Context(), a)
+// UserList is a page of the users of an account, by name.
+type UserList struct {
+	Users []User `json:"users"`
+	Next  string `json:"next,omitempty"`
 }
 
-func (s *Server) getAccount(r *http.Request) (any, error) {
-	a, err := s.accountOf(r)
-	if err != nil {
-		return nil, err
-	}
-	return s.shownAccount(r.Context(), a)
-}
-
-func (s *Server) shownAccount(ctx context.Context, a catalog.Account) (any, error) {
-	v, err := s.o.Catalog.Read(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return toAccount(v, a)
-}
-
-func (s *Server) changeAccount(r *http.Request) (any, error) {
-	ch, err := body[AccountChange](r)
-	if err != nil {
-		return nil, err
-	}
-	a, err := s.accountOf(r)
-	if err != nil {
-		return nil, err
-	}
-	if ch.NewBuckets != nil {
-		if err := s.setNewBuckets(r.Context(), a.ID, access.NewBuckets(*ch.NewBuckets)); err != nil {
-			return nil, err
-		}
-	}
-	if ch.Name != nil || ch.Description != nil || ch.BytesMax != nil {
-		a, err = s.o.Catalog.UpdateAccount(r.Context(), a.ID,
-			catalog.AccountUpdate{Name: ch.Name, Description: ch.Description, BytesMax: ch.BytesMax})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return s.shownAccount(r.Context(), a)
-}
-
-// setNewBuckets says how open the account's next buckets are; "" leaves it to the nodes.
-func (s *Server) setNewBuckets(ctx context.Context, a id.Account, n access.NewBuckets) error {
-	change := catalog.SettingChange{Name: access.NewBucketsOfAccount(a)}
-	switch {
-	case n.Known():
-		change.Value = []byte(n)
-	case n != "":
-		return &Error{Code: Invalid, Message: `new_buckets is "open", "closed" or empty`}
-	}
-	_, err := s.o.Catalog.SetSetting(ctx, change)
-	return err
-}
-
-func (s *Server) deleteAccount(r *http.Request) (any, error) {
-	a, err := s.accountOf(r)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.o.Catalog.DeleteAccount(r.Context(), a.ID); err != nil {
-		return nil, err
-	}
-	return nil, s.setNewBuckets(r.Context(), a.ID, "")
-}
-
-// optionalAccount is the account that the query names, nil when it names none.
-func optionalAccount(ctx context.Context, c Catalog, text string) (catalog.View, *id.Account, error) {
-	v, err := c.Read(ctx)
-	if err != nil || text == "" {
-		return v, nil, err
-	}
-	a, err := findAccount(v, text)
-	return v, &a.ID, err
+// NewUser is the body of POST /v1/accounts/{account}/users.
+type NewUser struct {
+	Name string `json:"name"`
 }

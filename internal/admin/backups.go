@@ -1,18 +1,6 @@
 package admin
 
 import (
-	"bytes"
-	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
-	"log/slog"
-	"net/http"
-	"strings"
-
-	"grange/internal/lib/format"
-	"grange/internal/lib/redact"
 	"grange/internal/ops/backup"
 	"grange/internal/ops/backup/repo"
 	"grange/internal/ops/backup/target"
@@ -56,99 +44,4 @@ type BackupLine struct {
 	Progress *backup.Progress `json:"progress,omitempty"`
 	Result   *BackupResult    `json:"result,omitempty"`
 	Error    *Error           `json:"error,omitempty"`
-}
-
-// Backups does what concerns backups, until it is done or the context ends.
-type Backups interface {
-	RunBackup(ctx context.Context, j BackupJob, tell func(backup.Progress)) (BackupResult, error)
-}
-
-// backups runs a job for as long as its client listens.
-func (s *Server) backups() http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		j, err := body[BackupJob](r)
-		if err != nil {
-			s.fail(w, r, err)
-			return
-		}
-		s.log.LogAttrs(r.Context(), slog.LevelInfo, "backup job", slog.String("request_id", requestID(r.Context())),
-			slog.String("do", j.Do),
-			slog.String("target", redact.URL(j.Target.URL)))
-		w.Header().Set("Content-Type", "application/x-ndjson")
-		lines, flush := json.NewEncoder(w), http.NewResponseController(w)
-		say := func(l BackupLine) {
-			_ = lines.Encode(l) // fails only when the client is gone, which ends the context
-			_ = flush.Flush()
-		}
-		result, err := s.o.Backups.RunBackup(r.Context(), j, func(p backup.Progress) { say(BackupLine{Progress: &p}) })
-		if err != nil {
-			e := fromBackup(err)
-			e.RequestID = requestID(r.Context())
-			s.log.LogAttrs(r.Context(), slog.LevelWarn, "backup job failed", slog.String("request_id", e.RequestID),
-				slog.String("do", j.Do), slog.Any("error", err))
-			say(BackupLine{Error: e})
-			return
-		}
-		say(BackupLine{Result: &result})
-	})
-}
-
-// fromBackup is the answer for a job that failed. Its reasons are for operators: a disk that is full, a key that is
-// wrong.
-func fromBackup(err error) *Error {
-	for sentinel, code := range map[error]Code{
-		repo.ErrNone: NotFound, repo.ErrExists: Exists, repo.ErrPassphrase: Invalid, repo.ErrBusy: InUse,
-		repo.ErrNewer:     Invalid,
-		target.ErrInvalid: Invalid, backup.ErrNotEmpty: InUse, backup.ErrNoBackup: NotFound, backup.ErrKeepNone: Invalid,
-		format.ErrNotYet: Invalid, backup.ErrTime: Invalid,
-	} {
-		if errors.Is(err, sentinel) {
-			return &Error{Code: code, Message: words(err)}
-		}
-	}
-	if e := fromDomain(err); e.Code != Internal {
-		return e
-	}
-	return &Error{Code: Internal, Message: words(err)}
-}
-
-// words is an error without the names of packages, which say nothing to people.
-func words(err error) string {
-	return strings.NewReplacer("backup: ", "", "target: ", "", "store: ", "", "catalog: ", "").Replace(err.Error())
-}
-
-// RunBackup runs a job on the node, and tells how far it is. When ctx ends the job ends, too.
-func (c *Client) RunBackup(ctx context.Context, j BackupJob, tell func(backup.Progress)) (BackupResult, error) {
-	raw, err := json.Marshal(j)
-	if err != nil {
-		return BackupResult{}, err
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.base+"/v1/backups", bytes.NewReader(raw))
-	if err != nil {
-		return BackupResult{}, err
-	}
-	req.Header.Set("Authorization", "Bearer "+c.token)
-	resp, err := (&http.Client{}).Do(req) // which waits for as long as it takes
-	if err != nil {
-		return BackupResult{}, fmt.Errorf("%w: %w", ErrUnreachable, err)
-	}
-	defer func() { _ = resp.Body.Close() }()
-	if resp.StatusCode >= 300 {
-		raw, err := io.ReadAll(io.LimitReader(resp.Body, answerMax))
-		return BackupResult{}, errors.Join(err, answered(resp, raw))
-	}
-	for lines := json.NewDecoder(resp.Body); ; {
-		var l BackupLine
-		switch err := lines.Decode(&l); {
-		case err != nil:
-			return BackupResult{}, fmt.Errorf("%w: the node stopped before the end: run the command again to go on (%w)",
-				ErrUnreachable, err)
-		case l.Error != nil:
-			return BackupResult{}, l.Error
-		case l.Result != nil:
-			return *l.Result, nil
-		case l.Progress != nil && tell != nil:
-			tell(*l.Progress)
-		}
-	}
 }

@@ -1,246 +1,62 @@
 package admin
 
-import (
-	"cmp"
-	"context"
-	"net/http"
-	"strings"
+import "time"
 
-	"grange/internal/cluster/catalog"
-	"grange/internal/store"
-	"grange/internal/store/access"
-)
-
-// toBucket shows a bucket with its counts.
-func (s *Server) toBucket(ctx context.Context, v catalog.View, b *catalog.Bucket) (Bucket, error) {
-	copies, err := copiesOf(v)
-	if err != nil {
-		return Bucket{}, err
-	}
-	return s.withCopies(ctx, v, b, copies)
+// Bucket is a bucket with its exact counts; sizes are in bytes.
+type Bucket struct {
+	ID          uint64     `json:"id"`
+	Name        string     `json:"name"`
+	Account     string     `json:"account"` // name
+	Created     time.Time  `json:"created"`
+	Region      string     `json:"region,omitempty"`
+	Grants      []KeyGrant `json:"grants,omitempty"`
+	Quota       Quota      `json:"quota"`
+	Copies      Copies     `json:"copies"`
+	Objects     int64      `json:"objects"`
+	Versions    int64      `json:"versions"`
+	Bytes       int64      `json:"bytes"` // of all versions
+	Uploads     int64      `json:"uploads"`
+	UploadBytes int64      `json:"upload_bytes"`
 }
 
-// copiesOf tells how many copies buckets have. The layout is read once for all.
-func copiesOf(v catalog.View) (func(*catalog.Bucket) Copies, error) {
-	c, err := v.Cluster()
-	if err != nil {
-		return nil, err
-	}
-	l, err := v.Layout()
-	if err != nil {
-		return nil, err
-	}
-	return func(b *catalog.Bucket) Copies {
-		return Copies{
-			Number: l.CopiesOf(b.ID), Wanted: cmp.Or(b.Copies, c.Copies), Chosen: b.Copies > 0, Proven: l.HasProvenBucket(b.ID),
-		}
-	}, nil
+// KeyGrant gives a key of another account rights on the bucket.
+type KeyGrant struct {
+	Key    string  `json:"key"`
+	Rights []Right `json:"rights"`
 }
 
-func (s *Server) withCopies(
-	ctx context.Context, v catalog.View, b *catalog.Bucket, copies func(*catalog.Bucket) Copies,
-) (Bucket, error) {
-	account, err := accountName(v, b.Account)
-	if err != nil {
-		return Bucket{}, err
-	}
-	stats, err := s.o.Store.Stats(ctx, b)
-	if err != nil {
-		return Bucket{}, err
-	}
-	out := Bucket{
-		ID: uint64(b.ID), Name: b.Name, Account: account, Created: b.Created, Region: b.Region,
-		Quota:   Quota{Bytes: b.Limits.Bytes, Objects: b.Limits.Objects},
-		Copies:  copies(b),
-		Objects: stats.Objects, Versions: stats.Versions, Bytes: stats.Bytes,
-		Uploads: stats.Uploads, UploadBytes: stats.UploadBytes,
-	}
-	for _, g := range b.Grants {
-		out.Grants = append(out.Grants, KeyGrant{Key: g.AccessKeyID, Rights: toRights(g.Rights)})
-	}
-	return out, nil
+// Copies is how many copies each block of a bucket has, in distinct zones.
+type Copies struct {
+	Number int  `json:"number"` // that there are to be, with the zones that store content
+	Wanted int  `json:"wanted"` // as soon as there are zones enough
+	Chosen bool `json:"chosen"` // for this bucket; false: as many as the cluster keeps
+	Proven bool `json:"proven"` // by a comparison; false: some may still be on their way
 }
 
-func (s *Server) listBuckets(r *http.Request) (any, error) {
-	p, err := pageOf(r)
-	if err != nil {
-		return nil, err
-	}
-	v, account, err := optionalAccount(r.Context(), s.o.Catalog, r.URL.Query().Get("account"))
-	if err != nil {
-		return nil, err
-	}
-	var buckets []catalog.Bucket
-	l := BucketList{Buckets: []Bucket{}}
-	if account == nil {
-		buckets, l.Next, err = v.Buckets(p)
-	} else {
-		buckets, l.Next, err = v.AccountBuckets(*account, p)
-	}
-	if err != nil {
-		return nil, err
-	}
-	copies, err := copiesOf(v)
-	if err != nil {
-		return nil, err
-	}
-	for i := range buckets {
-		shown, err := s.withCopies(r.Context(), v, &buckets[i], copies)
-		if err != nil {
-			return nil, err
-		}
-		l.Buckets = append(l.Buckets, shown)
-	}
-	return l, nil
+// ChosenCopies is the body of PUT /v1/buckets/{bucket}/copies.
+type ChosenCopies struct {
+	Copies int `json:"copies"` // 2 or more; 0: as many as the cluster keeps
 }
 
-func (s *Server) createBucket(r *http.Request) (any, error) {
-	n, err := body[NewBucket](r)
-	if err != nil {
-		return nil, err
-	}
-	v, err := s.o.Catalog.Read(r.Context())
-	if err != nil {
-		return nil, err
-	}
-	a, err := findAccount(v, n.Account)
-	if err != nil {
-		return nil, err
-	}
-	made, err := s.o.Store.NewBuckets(r.Context(), a.ID)
-	if err != nil {
-		return nil, err
-	}
-	// A key without an id is the administrator's: it narrows nothing.
-	b, err := s.o.Store.CreateBucket(r.Context(),
-		store.BucketOptions{Name: n.Name, Who: &access.Principal{Account: a.ID}})
-	if err != nil {
-		return nil, err
-	}
-	if made == access.OpenBuckets {
-		for name, document := range access.OpenDocuments() {
-			if err := s.o.Store.SetDocument(r.Context(), b, name, document); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return s.toBucket(r.Context(), v, b)
+// Quota limits a bucket; 0 is no limit.
+type Quota struct {
+	Bytes   int64 `json:"bytes"`
+	Objects int64 `json:"objects"`
 }
 
-// bucketOf looks up the bucket that the path names.
-func (s *Server) bucketOf(r *http.Request) (*catalog.Bucket, error) {
-	return s.o.Store.AnyBucket(r.Context(), r.PathValue("bucket"))
+// BucketList is a page of buckets, by name.
+type BucketList struct {
+	Buckets []Bucket `json:"buckets"`
+	Next    string   `json:"next,omitempty"`
 }
 
-func (s *Server) getBucket(r *http.Request) (any, error) {
-	v, err := s.o.Catalog.Read(r.Context())
-	if err != nil {
-		return nil, err
-	}
-	b, err := s.bucketOf(r)
-	if err != nil {
-		return nil, err
-	}
-	return s.toBucket(r.Context(), v, b)
+// NewBucket is the body of POST /v1/buckets.
+type NewBucket struct {
+	Name    string `json:"name"`
+	Account string `json:"account"` // name of the owner
 }
 
-func (s *Server) deleteBucket(r *http.Request) (any, error) {
-	b, err := s.bucketOf(r)
-	if err != nil {
-		return nil, err
-	}
-	return nil, s.o.Store.DeleteBucket(r.Context(), b)
-}
-
-func (s *Server) eraseBucket(r *http.Request) (any, error) {
-	b, err := s.bucketOf(r)
-	if err != nil {
-		return nil, err
-	}
-	if !store.IsServiceBucket(b.Name) {
-		return nil, invalid("this bucket holds no mail or calendars: empty it with an S3 client, and then delete it")
-	}
-	return nil, s.o.Store.EraseBucket(r.Context(), b)
-}
-
-func (s *Server) setQuota(r *http.Request) (any, error) {
-	q, err := body[Quota](r)
-	if err != nil {
-		return nil, err
-	}
-	if q.Bytes < 0 || q.Objects < 0 {
-		return nil, invalid("a quota cannot be negative; 0 is none")
-	}
-	b, err := s.bucketOf(r)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.o.Catalog.SetLimits(r.Context(), b.ID, catalog.Limits{Bytes: q.Bytes, Objects: q.Objects}); err != nil {
-		return nil, err
-	}
-	return s.getBucket(r)
-}
-
-func (s *Server) chooseCopies(r *http.Request) (any, error) {
-	c, err := body[ChosenCopies](r)
-	if err != nil {
-		return nil, err
-	}
-	if c.Copies == 1 {
-		return nil,
-			invalid("1 copy: a bucket has at least 2, so that the loss of a home loses nothing; only for the whole cluster " +
-				"can one be chosen")
-	}
-	if c.Copies < 0 || c.Copies > copiesMax {
-		return nil, invalid("%d copies: keep 2 to %d, best 2 or 3; 0 is as many as the cluster keeps", c.Copies, copiesMax)
-	}
-	b, err := s.bucketOf(r)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.o.Cluster.ChooseCopies(r.Context(), b.ID, c.Copies); err != nil {
-		return nil, err
-	}
-	return s.getBucket(r)
-}
-
-func (s *Server) grant(r *http.Request) (any, error) {
-	g, err := body[GrantChange](r)
-	if err != nil {
-		return nil, err
-	}
-	rights, err := fromRights(g.Rights)
-	if err != nil {
-		return nil, err
-	}
-	b, err := s.bucketOf(r)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.o.People.GrantBucket(r.Context(), operator(r), b.ID, r.PathValue("key"), rights); err != nil {
-		return nil, err
-	}
-	return s.getBucket(r)
-}
-
-func (s *Server) revoke(r *http.Request) (any, error) {
-	rights := catalog.Read | catalog.Write | catalog.Owner
-	if text := r.URL.Query().Get("rights"); text != "" {
-		var named []Right
-		for name := range strings.SplitSeq(text, ",") {
-			named = append(named, Right(name))
-		}
-		var err error
-		if rights, err = fromRights(named); err != nil {
-			return nil, err
-		}
-	}
-	b, err := s.bucketOf(r)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.o.People.RevokeBucket(r.Context(), operator(r), b.ID, r.PathValue("key"), rights); err != nil {
-		return nil, err
-	}
-	return s.getBucket(r)
+// GrantChange is the body of POST /v1/buckets/{bucket}/grants/{key}: the rights that the key gets beside those it has.
+type GrantChange struct {
+	Rights []Right `json:"rights"`
 }

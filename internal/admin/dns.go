@@ -1,12 +1,5 @@
 package admin
 
-import (
-	"context"
-	"net/http"
-	"slices"
-	"strings"
-)
-
 // DNS is what the domain name system should say about this cluster.
 type DNS struct {
 	Names []DNSName `json:"names"`
@@ -34,42 +27,4 @@ type DNSName struct {
 	For  string `json:"for"`  // what is found there
 	// Expected are the addresses at which the services of this name are reached from outside.
 	Expected []string `json:"expected,omitempty"`
-}
-
-// dns tells which names should lead here: those of the settings, of sites and of routes.
-func (s *Server) dns(r *http.Request) (any, error) {
-	d := DNS{Names: s.o.DNSNames()}
-	sites, err := s.o.Sites.All(r.Context(), nil)
-	if err != nil {
-		return nil, err
-	}
-	for _, one := range sites {
-		for _, domain := range one.Domains {
-			d.Names = append(d.Names, DNSName{Name: domain, For: "the site " + one.Bucket.Name})
-		}
-	}
-	v, err := s.o.Catalog.Read(r.Context())
-	if err != nil {
-		return nil, err
-	}
-	routes, err := ReadRoutes(v)
-	if err != nil {
-		return nil, err
-	}
-	for _, one := range routes {
-		d.Names = append(d.Names, DNSName{Name: one.Host, For: "another program"})
-	}
-	if s.o.DNSServices != nil {
-		if d.Services, err = s.o.DNSServices(r.Context()); err != nil {
-			return nil, err
-		}
-	}
-	slices.SortStableFunc(d.Names, func(a, b DNSName) int { return strings.Compare(a.Name, b.Name) })
-	s.o.AddAddresses(&d)
-	return d, nil
-}
-
-// DNS asks what the domain name system should say.
-func (c *Client) DNS(ctx context.Context) (d DNS, err error) {
-	return d, c.call(ctx, http.MethodGet, "/v1/dns", nil, nil, &d)
 }

@@ -68,14 +68,3 @@ const (
 	ContentAway         = health.ContentAway
 	ContentLost         = health.ContentLost
 )
-
-// Functions of package health.
-var (
-	Found       = health.Found
-	FindingOf   = health.FindingOf
-	ShortID     = health.ShortID
-	Span        = health.Span
-	Called      = health.Called
-	ReachOf     = health.ReachOf
-	NewServices = health.NewServices
-)

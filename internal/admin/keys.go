@@ -1,265 +1,69 @@
 package admin
 
-import (
-	"context"
-	"net/http"
-	"strings"
-	"time"
+import "time"
 
-	"grange/internal/cluster/catalog"
-	"grange/internal/identity/people"
-	"grange/internal/lib/id"
-	"grange/internal/store/access"
+// Right is what a key may do with a bucket.
+type Right string
+
+// The rights; they add up.
+const (
+	ReadRight  Right = "read"  // read and list objects
+	WriteRight Right = "write" // write and delete objects
+	OwnerRight Right = "owner" // change and delete the bucket and its configuration
 )
 
-// AccessKeys is what the API needs of a *people.People to change keys, grants and users, with entries in the journal.
-type AccessKeys interface {
-	CreateAccessKey(ctx context.Context, by people.Actor, o catalog.KeyOptions) (catalog.AccessKey, error)
-	ImportAccessKey(
-		ctx context.Context, by people.Actor, keyID, secret string, o catalog.KeyOptions,
-	) (catalog.AccessKey, error)
-	UpdateAccessKey(ctx context.Context, by people.Actor, keyID string, u catalog.KeyUpdate) (catalog.AccessKey, error)
-	RotateAccessKey(ctx context.Context, by people.Actor, keyID string) (catalog.AccessKey, error)
-	DeleteAccessKey(ctx context.Context, by people.Actor, keyID string) error
-	GrantBucket(ctx context.Context, by people.Actor, b id.Bucket, keyID string, r catalog.Rights) error
-	RevokeBucket(ctx context.Context, by people.Actor, b id.Bucket, keyID string, r catalog.Rights) error
-	CreateUser(ctx context.Context, by people.Actor, a id.Account, name string) (catalog.User, error)
-	DeleteUser(ctx context.Context, by people.Actor, a id.Account, name string) error
-	SetUserPolicy(
-		ctx context.Context, by people.Actor, a id.Account, user, name string, document []byte,
-	) (catalog.User, error)
+// Grant gives rights on one bucket.
+type Grant struct {
+	Bucket string  `json:"bucket"` // its name
+	Rights []Right `json:"rights"`
 }
 
-var rightBits = []struct {
-	right Right
-	bit   catalog.Rights
-}{
-	{ReadRight, catalog.Read},
-	{WriteRight, catalog.Write},
-	{OwnerRight, catalog.Owner},
+// Key is an access key.
+type Key struct {
+	ID        string `json:"id"`
+	Secret    string `json:"secret,omitempty"` // only when it was made just now, or was asked for
+	Name      string `json:"name"`
+	Account   string `json:"account"` // name
+	AccountID string `json:"account_id"`
+	// of the account, whose policies say what the key may do; empty: the key is the account's own
+	User          string     `json:"user,omitempty"`
+	Created       time.Time  `json:"created"`
+	Expires       *time.Time `json:"expires,omitempty"`
+	Disabled      bool       `json:"disabled"`
+	CreateBuckets bool       `json:"create_buckets"`
+	// Narrowed keys have rights on the buckets in Scope only; others have all rights on the buckets of their account.
+	Narrowed bool    `json:"narrowed"`
+	Scope    []Grant `json:"scope,omitempty"`
 }
 
-func toRights(bits catalog.Rights) []Right {
-	rights := []Right{}
-	for _, row := range rightBits {
-		if bits&row.bit != 0 {
-			rights = append(rights, row.right)
-		}
-	}
-	return rights
+// KeyList is a page of keys, by id.
+type KeyList struct {
+	Keys []Key  `json:"keys"`
+	Next string `json:"next,omitempty"`
 }
 
-func fromRights(rights []Right) (bits catalog.Rights, err error) {
-	for _, r := range rights {
-		known := false
-		for _, row := range rightBits {
-			if r == row.right {
-				bits, known = bits|row.bit, true
-			}
-		}
-		if !known {
-			return 0, invalid("right %q: use read, write or owner", r)
-		}
-	}
-	if bits == 0 {
-		return 0, invalid("no rights are named: use read, write or owner")
-	}
-	return bits, nil
+// NewKey is the body of POST /v1/keys, and with ID and Secret of POST /v1/keys/import.
+type NewKey struct {
+	ID      string `json:"id,omitempty"`
+	Secret  string `json:"secret,omitempty"`
+	Name    string `json:"name,omitempty"`
+	Account string `json:"account,omitempty"` // name; made if there is none; empty: one of the key's name
+	// of the account, whose key it is to be; then nothing below but Expires is for it
+	User          string     `json:"user,omitempty"`
+	Expires       *time.Time `json:"expires,omitempty"`
+	CreateBuckets bool       `json:"create_buckets"`
+	// only the buckets in Scope, and those that the key makes; implied by a Scope
+	Narrowed bool    `json:"narrowed,omitempty"`
+	Scope    []Grant `json:"scope,omitempty"`
 }
 
-func joinRights(rights []Right) string {
-	names := make([]string, len(rights))
-	for i, r := range rights {
-		names[i] = string(r)
-	}
-	return strings.Join(names, ",")
-}
-
-// toKey shows a key without its secret.
-func toKey(v catalog.View, k catalog.AccessKey) (Key, error) {
-	account, err := accountName(v, k.Account)
-	if err != nil {
-		return Key{}, err
-	}
-	out := Key{
-		ID: k.ID, Name: k.Name, Account: account, AccountID: k.Account.String(), User: k.User, Created: k.Created,
-		Disabled: k.Disabled, CreateBuckets: k.CreateBuckets, Narrowed: k.Narrowed,
-	}
-	if !k.Expires.IsZero() {
-		out.Expires = &k.Expires
-	}
-	for _, g := range k.Scope {
-		b, err := v.Bucket(g.Bucket)
-		if err != nil {
-			return Key{}, err
-		}
-		out.Scope = append(out.Scope, Grant{Bucket: b.Name, Rights: toRights(g.Rights)})
-	}
-	return out, nil
-}
-
-func fromScope(v catalog.View, scope []Grant) ([]catalog.Grant, error) {
-	grants := make([]catalog.Grant, 0, len(scope))
-	for _, g := range scope {
-		b, err := v.BucketByName(g.Bucket)
-		if err != nil {
-			return nil, err
-		}
-		rights, err := fromRights(g.Rights)
-		if err != nil {
-			return nil, err
-		}
-		grants = append(grants, catalog.Grant{Bucket: b.ID, Rights: rights})
-	}
-	return grants, nil
-}
-
-func (s *Server) listKeys(r *http.Request) (any, error) {
-	p, err := pageOf(r)
-	if err != nil {
-		return nil, err
-	}
-	v, account, err := optionalAccount(r.Context(), s.o.Catalog, r.URL.Query().Get("account"))
-	if err != nil {
-		return nil, err
-	}
-	var keys []catalog.AccessKey
-	l := KeyList{Keys: []Key{}}
-	if account == nil {
-		keys, l.Next, err = v.AccessKeys(p)
-	} else {
-		keys, l.Next, err = v.AccountKeys(*account, p)
-	}
-	if err != nil {
-		return nil, err
-	}
-	for _, k := range keys {
-		shown, err := toKey(v, k)
-		if err != nil {
-			return nil, err
-		}
-		l.Keys = append(l.Keys, shown)
-	}
-	return l, nil
-}
-
-// keyOptions reads what a new key should be.
-func (s *Server) keyOptions(r *http.Request) (n NewKey, o catalog.KeyOptions, err error) {
-	if n, err = body[NewKey](r); err != nil {
-		return n, o, err
-	}
-	v, err := s.o.Catalog.Read(r.Context())
-	if err != nil {
-		return n, o, err
-	}
-	scope, err := fromScope(v, n.Scope)
-	o = catalog.KeyOptions{
-		Name: n.Name, Account: n.Account, User: n.User, CreateBuckets: n.CreateBuckets,
-		Narrowed: n.Narrowed, Scope: scope,
-	}
-	if n.Expires != nil {
-		o.Expires = *n.Expires
-	}
-	return n, o, err
-}
-
-// answerKey shows a key as it is after a change.
-func (s *Server) answerKey(r *http.Request, k catalog.AccessKey, secret bool) (any, error) {
-	v, err := s.o.Catalog.Read(r.Context())
-	if err != nil {
-		return nil, err
-	}
-	shown, err := toKey(v, k)
-	if secret {
-		shown.Secret = k.Secret
-	}
-	return shown, err
-}
-
-func (s *Server) createKey(r *http.Request) (any, error) {
-	n, o, err := s.keyOptions(r)
-	if err != nil {
-		return nil, err
-	}
-	if n.ID != "" || n.Secret != "" {
-		return nil, invalid("id and secret are drawn by the node: use /v1/keys/import for a key that exists elsewhere")
-	}
-	k, err := s.o.People.CreateAccessKey(r.Context(), operator(r), o)
-	if err != nil {
-		return nil, err
-	}
-	return s.answerKey(r, k, true)
-}
-
-func (s *Server) importKey(r *http.Request) (any, error) {
-	n, o, err := s.keyOptions(r)
-	if err != nil {
-		return nil, err
-	}
-	k, err := s.o.People.ImportAccessKey(r.Context(), operator(r), n.ID, n.Secret, o)
-	if err != nil {
-		return nil, err
-	}
-	return s.answerKey(r, k, false)
-}
-
-func (s *Server) getKey(r *http.Request) (any, error) {
-	secret := r.URL.Query().Get("secret") == "true"
-	if secret && !s.allowed(r, access.AdminReadSecrets) {
-		return nil, errUnauthorized
-	}
-	v, err := s.o.Catalog.Read(r.Context())
-	if err != nil {
-		return nil, err
-	}
-	k, err := v.AccessKey(r.PathValue("key"))
-	if err != nil {
-		return nil, err
-	}
-	return s.answerKey(r, *k, secret)
-}
-
-func (s *Server) changeKey(r *http.Request) (any, error) {
-	ch, err := body[KeyChange](r)
-	if err != nil {
-		return nil, err
-	}
-	u := catalog.KeyUpdate{Name: ch.Name, Disabled: ch.Disabled, CreateBuckets: ch.CreateBuckets, Narrowed: ch.Narrowed}
-	if ch.Expires != nil {
-		u.Expires = new(laterOrNever(*ch.Expires))
-	}
-	if ch.Scope != nil {
-		v, err := s.o.Catalog.Read(r.Context())
-		if err != nil {
-			return nil, err
-		}
-		scope, err := fromScope(v, *ch.Scope)
-		if err != nil {
-			return nil, err
-		}
-		u.Scope = &scope
-	}
-	var k catalog.AccessKey
-	if u != (catalog.KeyUpdate{}) || !ch.RotateSecret {
-		k, err = s.o.People.UpdateAccessKey(r.Context(), operator(r), r.PathValue("key"), u)
-	}
-	if err == nil && ch.RotateSecret {
-		k, err = s.o.People.RotateAccessKey(r.Context(), operator(r), r.PathValue("key"))
-	}
-	if err != nil {
-		return nil, err
-	}
-	return s.answerKey(r, k, ch.RotateSecret)
-}
-
-// laterOrNever makes the zero time of JSON the zero time of Go, in any zone.
-func laterOrNever(t time.Time) time.Time {
-	if t.Year() <= 1 {
-		return time.Time{}
-	}
-	return t
-}
-
-func (s *Server) deleteKey(r *http.Request) (any, error) {
-	return nil, s.o.People.DeleteAccessKey(r.Context(), operator(r), r.PathValue("key"))
+// KeyChange is the body of PATCH /v1/keys/{key}; what is absent stays.
+type KeyChange struct {
+	Name          *string    `json:"name,omitempty"`
+	Disabled      *bool      `json:"disabled,omitempty"`
+	Expires       *time.Time `json:"expires,omitempty"` // the zero time: never
+	CreateBuckets *bool      `json:"create_buckets,omitempty"`
+	Narrowed      *bool      `json:"narrowed,omitempty"` // false drops the scope
+	Scope         *[]Grant   `json:"scope,omitempty"`    // replaces the scope, and narrows the key
+	RotateSecret  bool       `json:"rotate_secret,omitempty"`
 }

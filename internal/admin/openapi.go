@@ -1,36 +1,32 @@
 package admin
 
 import (
-	"net/http"
 	"reflect"
 	"strings"
 
 	"grange/internal/store/access"
 )
 
-// openAPI is the OpenAPI 3.1 description of the API. It is made from the table of routes and the types that the
-// handlers use, so that it cannot say something else than they do.
-func (s *Server) openAPI(*http.Request) (any, error) { return s.describe(), nil }
-
 type object = map[string]any
 
-func (s *Server) describe() object {
+// OpenAPI is the OpenAPI 3.1 document of the API, built from the declared operations and their Go types.
+func OpenAPI() map[string]any {
 	types := []reflect.Type{reflect.TypeFor[Error]()}
-	for _, rt := range s.routes() {
-		for _, body := range []any{rt.request, rt.response} {
+	for _, e := range Endpoints() {
+		for _, body := range []reflect.Type{e.Request, e.Response} {
 			if body != nil {
-				types = append(types, reflect.TypeOf(body))
+				types = append(types, body)
 			}
 		}
 	}
 	schemas := newSchemaSet(types)
 	schemas.of(reflect.TypeFor[Error]())
 	paths := object{}
-	for _, rt := range s.routes() {
-		if paths[rt.path] == nil {
-			paths[rt.path] = object{}
+	for _, e := range Endpoints() {
+		if paths[e.Path] == nil {
+			paths[e.Path] = object{}
 		}
-		paths[rt.path].(object)[strings.ToLower(rt.method)] = rt.operation(schemas)
+		paths[e.Path].(object)[strings.ToLower(e.Method)] = e.describe(schemas)
 	}
 	return object{
 		"openapi": "3.1.0",
@@ -43,45 +39,40 @@ func (s *Server) describe() object {
 	}
 }
 
-func (rt route) operation(schemas *schemaSet) object {
-	op := object{"summary": rt.summary, "x-action": string(rt.action)}
-	if rt.action != access.AdminReadHealth {
+// describe builds the endpoint's OpenAPI operation object.
+func (e *Endpoint) describe(schemas *schemaSet) object {
+	op := object{"summary": e.Summary, "x-action": string(e.Permission)}
+	if e.Permission != access.AdminReadHealth {
 		op["security"] = []any{object{"token": []any{}}}
 	}
-	if params := rt.parameters(); len(params) > 0 {
+	params := e.describeParams()
+	if len(params) > 0 {
 		op["parameters"] = params
 	}
-	if rt.request != nil {
-		op["requestBody"] = object{"required": true, "content": jsonContent(reflect.TypeOf(rt.request), schemas)}
+	if e.Request != nil {
+		op["requestBody"] = object{"required": true, "content": jsonContent(e.Request, schemas)}
 	}
 	responses := object{"default": object{
-		"description": "A failure.",
+		"description": "Error.",
 		"content":     object{"application/json": object{"schema": reference("Error")}},
 	}}
 	switch {
-	case rt.response != nil:
-		responses["200"] = object{"description": "Done.", "content": jsonContent(reflect.TypeOf(rt.response), schemas)}
-	case rt.raw != nil:
-		responses["200"] = object{"description": "Done."}
+	case e.Response != nil:
+		responses["200"] = object{"description": "Success.", "content": jsonContent(e.Response, schemas)}
+	case e.RawResponse:
+		responses["200"] = object{"description": "Success."}
 	default:
-		responses["204"] = object{"description": "Done."}
+		responses["204"] = object{"description": "Success."}
 	}
 	op["responses"] = responses
 	return op
 }
 
-func (rt route) parameters() []any {
-	var params []any
-	for rest := rt.path; ; {
-		_, after, ok := strings.Cut(rest, "{")
-		if !ok {
-			break
-		}
-		name, tail, _ := strings.Cut(after, "}")
+func (e *Endpoint) describeParams() (params []any) {
+	for _, name := range e.PathParams() {
 		params = append(params, object{"name": name, "in": "path", "required": true, "schema": object{"type": "string"}})
-		rest = tail
 	}
-	for _, name := range rt.query {
+	for _, name := range e.Query {
 		params = append(params, object{"name": name, "in": "query", "schema": object{"type": "string"}})
 	}
 	return params

@@ -61,6 +61,8 @@ func marshalsItself(t reflect.Type) object {
 	switch pointer := reflect.PointerTo(t); {
 	case t == reflect.TypeFor[time.Time]():
 		return object{"type": "string", "format": "date-time"}
+	case t == reflect.TypeFor[JSONObject]():
+		return object{"type": "object", "additionalProperties": object{}}
 	case pointer.Implements(reflect.TypeFor[json.Marshaler]()):
 		return object{} // anything
 	case pointer.Implements(reflect.TypeFor[encoding.TextMarshaler]()):

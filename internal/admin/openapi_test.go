@@ -32,9 +32,9 @@ type describedSchema struct {
 	Required             []string
 }
 
-func readDescription(t *testing.T, s *Server) (d description) {
+func readDescription(t *testing.T) (d description) {
 	t.Helper()
-	text, err := json.Marshal(s.describe())
+	text, err := json.Marshal(OpenAPI())
 	if err == nil {
 		err = json.Unmarshal(text, &d)
 	}
@@ -104,6 +104,8 @@ func (d *description) mismatches(value any, s *describedSchema, at string) (foun
 func fill(v reflect.Value, depth int) {
 	switch kind := v.Kind(); {
 	case depth == 0 || !v.CanSet() && kind != reflect.Struct || v.Type() == reflect.TypeFor[json.RawMessage]():
+	case v.Type() == reflect.TypeFor[JSONObject]():
+		v.Set(reflect.ValueOf(JSONObject{json.RawMessage(`{"a": 1}`)}))
 	case kind == reflect.Struct:
 		for _, field := range v.Fields() {
 			fill(field, depth-1)
@@ -133,19 +135,18 @@ func fill(v reflect.Value, depth int) {
 }
 
 func TestTheDescriptionFitsWhatIsEncoded(t *testing.T) {
-	s := newWorld(t).server
-	d := readDescription(t, s)
-	for _, rt := range s.routes() {
-		op := d.Paths[rt.path][strings.ToLower(rt.method)]
+	d := readDescription(t)
+	for _, e := range Endpoints() {
+		op := d.Paths[e.Path][strings.ToLower(e.Method)]
 		for _, body := range []struct {
-			value   any
+			goType  reflect.Type
 			content describedContent
-		}{{rt.request, op.RequestBody.Content}, {rt.response, op.Responses["200"].Content}} {
-			if body.value == nil {
+		}{{e.Request, op.RequestBody.Content}, {e.Response, op.Responses["200"].Content}} {
+			if body.goType == nil {
 				continue
 			}
 			for depth := 1; depth < 10; depth++ { // what lies below the depth is empty
-				v := reflect.New(reflect.TypeOf(body.value))
+				v := reflect.New(body.goType)
 				fill(v.Elem(), depth)
 				var decoded any
 				text, err := json.Marshal(v.Interface())
@@ -156,7 +157,7 @@ func TestTheDescriptionFitsWhatIsEncoded(t *testing.T) {
 					t.Fatal(err)
 				}
 				if found := d.mismatches(decoded, body.content["application/json"].Schema, ""); len(found) > 0 {
-					t.Errorf("%s: %T: %q", rt.pattern(), body.value, found)
+					t.Errorf("%s: %v: %q", e.Pattern(), body.goType, found)
 					break
 				}
 			}
@@ -183,7 +184,7 @@ func (d *description) addFields(fields map[string]bool, s *describedSchema, at s
 }
 
 func TestReleasedRoutesAndFieldsStay(t *testing.T) {
-	d := readDescription(t, newWorld(t).server)
+	d := readDescription(t)
 	released, err := os.ReadFile("testdata/released-api.txt")
 	if err != nil {
 		t.Fatal(err)

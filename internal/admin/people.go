@@ -1,477 +1,155 @@
 package admin
 
 import (
-	"context"
-	"errors"
-	"io"
-	"log/slog"
-	"net/http"
-	"slices"
 	"time"
 
-	"grange/internal/association/vote"
-	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
-	"grange/internal/identity/people"
 )
 
-// People is what the API needs of a *people.People.
-type People interface {
-	AccessKeys
-	StandingGrants
-
-	Create(ctx context.Context, by people.Actor, n people.NewPerson) (*people.Person, string, error)
-	Page(ctx context.Context, prefix, after string, limit int) ([]*people.Person, string, error)
-	Person(ctx context.Context, personID string) (*people.Person, error)
-	PersonByName(ctx context.Context, name string) (*people.Person, error)
-	Update(ctx context.Context, by people.Actor, personID string, u people.PersonUpdate) (*people.Person, error)
-	SetState(ctx context.Context, by people.Actor, personID string, state people.State) (*people.Person, error)
-	Erase(ctx context.Context, by people.Actor, personID string) error
-	Export(ctx context.Context, personID string, w io.Writer, o people.ExportOptions) error
-	ConfirmPerson(ctx context.Context, by people.Actor, personID string) error
-	MakeAdministrator(ctx context.Context, by people.Actor, personID string) error
-	RecoveryLink(
-		ctx context.Context, by people.Actor, personID string, associationKey []byte,
-	) (*people.Invitation, string, error)
-
-	Groups(ctx context.Context) ([]*people.Group, error)
-	Group(ctx context.Context, groupID string) (*people.Group, error)
-	GroupByName(ctx context.Context, name string) (*people.Group, error)
-	CreateGroup(ctx context.Context, by people.Actor, n people.NewGroup) (*people.Group, error)
-	DeleteGroup(ctx context.Context, by people.Actor, groupID string) error
-	Members(ctx context.Context, groupID string) ([]*people.Person, error)
-	Join(ctx context.Context, by people.Actor, personID, groupID string, manager bool) error
-	Leave(ctx context.Context, by people.Actor, personID, groupID string) error
-
-	Invite(ctx context.Context, by people.Actor, n people.NewInvitation) (*people.Invitation, string, error)
-	Invitations(ctx context.Context, by string) ([]*people.Invitation, error)
-	Revoke(ctx context.Context, by people.Actor, invitationID string) error
-	Requests(ctx context.Context) ([]*people.Request, error)
-	ApproveRequest(ctx context.Context, by people.Actor, requestID string) (*people.Invitation, string, error)
-	DismissRequest(ctx context.Context, by people.Actor, requestID string) error
-	Rules(ctx context.Context) (people.Rules, error)
-	SetRules(ctx context.Context, by people.Actor, change func(*people.Rules)) (people.Rules, error)
-	SetAssociationKey(ctx context.Context, by people.Actor) (string, error)
-	AuditLog() *audit.Log
+// Person is a member of the association.
+type Person struct {
+	ID       string    `json:"id"`
+	Name     string    `json:"name"` // to log in with
+	Title    string    `json:"title,omitempty"`
+	Email    string    `json:"email,omitempty"`
+	Language string    `json:"language,omitempty"`
+	Created  time.Time `json:"created"`
+	// State is "active", "suspended", "leaving" or "erased", and Since when that began.
+	State  string    `json:"state"`
+	Since  time.Time `json:"since,omitzero"`
+	Groups []string  `json:"groups"` // names
+	// Unconfirmed: a member with a quota invited her, and no administrator has confirmed her yet.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
+	// Password, Codes and Passkeys tell how she logs in.
+	Password bool `json:"password"`
+	Codes    bool `json:"codes"`
+	Passkeys int  `json:"passkeys"`
+	// RecoveryCode is shown once, in the answer to the request that made her with a password.
+	RecoveryCode string `json:"recovery_code,omitempty"`
 }
 
-// operator is who has the admin token.
-func operator(r *http.Request) people.Actor {
-	if c := callerOf(r); c != nil {
-		return c.by
-	}
-	return people.Actor{Name: "an operator", Address: r.RemoteAddr}
+// PersonList is a page of persons, by name.
+type PersonList struct {
+	People []Person `json:"people"`
+	Next   string   `json:"next,omitempty"`
 }
 
-const stateActive = "active"
-
-func (s *Server) toPerson(ctx context.Context, p *people.Person) (Person, error) {
-	out := Person{
-		ID: p.ID, Name: p.Name, Title: p.Title, Email: p.Email, Language: p.Language, Created: p.Created,
-		State: string(p.State), Since: p.Since, Groups: []string{}, Password: p.Password != nil, Codes: p.TOTP != nil,
-		Passkeys: len(p.Passkeys), Unconfirmed: p.Unconfirmed,
-	}
-	if p.State == people.Active {
-		out.State = stateActive
-	}
-	var err error
-	out.Groups, err = s.groupNames(ctx, p.Groups)
-	return out, err
+// NewPerson is the body of POST /v1/people.
+type NewPerson struct {
+	Name     string   `json:"name"`
+	Title    string   `json:"title,omitempty"`
+	Email    string   `json:"email,omitempty"`
+	Language string   `json:"language,omitempty"`
+	Groups   []string `json:"groups,omitempty"` // names
+	// BytesMax is how much she may store; 0: no limit.
+	BytesMax int64 `json:"bytes_max,omitempty"`
+	// Account is the name of one that is there already, and is to be hers.
+	Account string `json:"account,omitempty"`
+	// Password is her first one; without it she follows a link.
+	Password string `json:"password,omitempty"`
+	// Administrator makes her one.
+	Administrator bool `json:"administrator,omitempty"`
 }
 
-func (s *Server) groupNames(ctx context.Context, ids []string) ([]string, error) {
-	names := []string{}
-	for _, groupID := range ids {
-		g, err := s.o.People.Group(ctx, groupID)
-		if errors.Is(err, people.ErrNotFound) {
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-		names = append(names, g.Name)
-	}
-	return names, nil
+// PersonChange is the body of PATCH /v1/people/{person}; what is absent stays.
+type PersonChange struct {
+	Name     *string `json:"name,omitempty"`
+	Title    *string `json:"title,omitempty"`
+	Email    *string `json:"email,omitempty"`
+	Language *string `json:"language,omitempty"`
+	// State is "active", "suspended" or "leaving".
+	State *string `json:"state,omitempty"`
+	// Administrator makes her one, or ends that.
+	Administrator *bool `json:"administrator,omitempty"`
+	// Confirm says that somebody whom a member invited is a person of her own.
+	Confirm bool `json:"confirm,omitempty"`
 }
 
-// groupIDs are those of groups that a request names.
-func (s *Server) groupIDs(ctx context.Context, names []string) (ids []string, err error) {
-	for _, name := range names {
-		g, err := s.findGroup(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		ids = append(ids, g.ID)
-	}
-	return ids, nil
+// PersonLink is one that somebody is sent. It opens once.
+type PersonLink struct {
+	ID string `json:"id"`
+	// URL is what to send. Where no node shows pages to people, it is a path only.
+	URL  string    `json:"url"`
+	Ends time.Time `json:"ends"`
 }
 
-func (s *Server) findGroup(ctx context.Context, name string) (*people.Group, error) {
-	g, err := s.o.People.GroupByName(ctx, name)
-	if errors.Is(err, people.ErrNotFound) {
-		return nil, &Error{Code: NotFound, Message: "there is no group " + name}
-	}
-	return g, err
+// RecoverPerson is the body of POST /v1/people/{person}/recover.
+type RecoverPerson struct {
+	// RecoveryKey is the private half of the association's recovery key, by which her private key opens, too.
+	RecoveryKey string `json:"recovery_key,omitempty"`
 }
 
-// findPerson looks a person up by name, or by id where nobody has that name.
-func (s *Server) findPerson(ctx context.Context, text string) (*people.Person, error) {
-	p, err := s.o.People.PersonByName(ctx, text)
-	if errors.Is(err, people.ErrNotFound) {
-		p, err = s.o.People.Person(ctx, text)
-	}
-	if errors.Is(err, people.ErrNotFound) {
-		return nil, &Error{Code: NotFound, Message: "there is no person " + text}
-	}
-	return p, err
+// PeopleGroup is people who have something in common.
+type PeopleGroup struct {
+	ID          string   `json:"id"`
+	Name        string   `json:"name"`
+	Title       string   `json:"title,omitempty"`
+	Description string   `json:"description,omitempty"`
+	Count       int      `json:"count"`              // of members
+	Members     []string `json:"members,omitempty"`  // names; not in lists
+	Managers    []string `json:"managers,omitempty"` // names of those who look after it; not in lists
 }
 
-func (s *Server) listPeople(r *http.Request) (any, error) {
-	q, err := pageOf(r)
-	if err != nil {
-		return nil, err
-	}
-	if q.Max == 0 || q.Max > catalog.PageMax {
-		q.Max = catalog.PageMax
-	}
-	page, next, err := s.o.People.Page(r.Context(), r.URL.Query().Get("prefix"), q.After, q.Max)
-	if err != nil {
-		return nil, err
-	}
-	l := PersonList{People: []Person{}, Next: next}
-	for _, p := range page {
-		shown, err := s.toPerson(r.Context(), p)
-		if err != nil {
-			return nil, err
-		}
-		l.People = append(l.People, shown)
-	}
-	return l, nil
+// PeopleGroupList is all groups, by name.
+type PeopleGroupList struct {
+	Groups []PeopleGroup `json:"groups"`
 }
 
-func (s *Server) createPerson(r *http.Request) (any, error) {
-	n, err := body[NewPerson](r)
-	if err != nil {
-		return nil, err
-	}
-	o := people.NewPerson{
-		Name: n.Name, Title: n.Title, Email: n.Email, Language: n.Language, BytesMax: n.BytesMax, Password: n.Password,
-		Administrator: n.Administrator,
-	}
-	if o.Groups, err = s.groupIDs(r.Context(), n.Groups); err != nil {
-		return nil, err
-	}
-	if n.Account != "" {
-		v, err := s.o.Catalog.Read(r.Context())
-		if err != nil {
-			return nil, err
-		}
-		a, err := findAccount(v, n.Account)
-		if err != nil {
-			return nil, err
-		}
-		o.Account = a.ID
-	}
-	p, code, err := s.o.People.Create(r.Context(), operator(r), o)
-	if err != nil {
-		return nil, err
-	}
-	out, err := s.toPerson(r.Context(), p)
-	out.RecoveryCode = code
-	return out, err
+// NewPeopleGroup is the body of POST /v1/groups.
+type NewPeopleGroup struct {
+	Name        string `json:"name"`
+	Title       string `json:"title,omitempty"`
+	Description string `json:"description,omitempty"`
+	Account     bool   `json:"account,omitempty"` // it owns buckets and sites
 }
 
-func (s *Server) getPerson(r *http.Request) (any, error) {
-	p, err := s.findPerson(r.Context(), r.PathValue("person"))
-	if err != nil {
-		return nil, err
-	}
-	return s.toPerson(r.Context(), p)
+// PeopleMember is the body of PUT /v1/groups/{group}/members/{person}.
+type PeopleMember struct {
+	Manager bool `json:"manager"` // looks after the group
 }
 
-func (s *Server) changePerson(r *http.Request) (any, error) {
-	ch, err := body[PersonChange](r)
-	if err != nil {
-		return nil, err
-	}
-	ctx, by := r.Context(), operator(r)
-	p, err := s.findPerson(ctx, r.PathValue("person"))
-	if err != nil {
-		return nil, err
-	}
-	if ch.Name != nil || ch.Title != nil || ch.Email != nil || ch.Language != nil {
-		u := people.PersonUpdate{Name: ch.Name, Title: ch.Title, Email: ch.Email, Language: ch.Language}
-		if p, err = s.o.People.Update(ctx, by, p.ID, u); err != nil {
-			return nil, err
-		}
-	}
-	if ch.Confirm {
-		if err := s.o.People.ConfirmPerson(ctx, by, p.ID); err != nil {
-			return nil, err
-		}
-	}
-	if ch.Administrator != nil {
-		if *ch.Administrator {
-			err = s.o.People.MakeAdministrator(ctx, by, p.ID)
-		} else {
-			err = s.o.People.Leave(ctx, by, p.ID, people.Administrators)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	if ch.State != nil {
-		state := people.State(*ch.State)
-		if state == stateActive {
-			state = people.Active
-		}
-		if _, err = s.o.People.SetState(ctx, by, p.ID, state); err != nil {
-			return nil, err
-		}
-	}
-	if p, err = s.o.People.Person(ctx, p.ID); err != nil {
-		return nil, err
-	}
-	return s.toPerson(ctx, p)
+// PersonInvitation is an invitation of somebody new.
+type PersonInvitation struct {
+	ID      string    `json:"id"`
+	Note    string    `json:"note,omitempty"`
+	By      string    `json:"by"`
+	Created time.Time `json:"created"`
+	Ends    time.Time `json:"ends"`
+	Groups  []string  `json:"groups"`            // names
+	UsedBy  string    `json:"used_by,omitempty"` // name
+	URL     string    `json:"url,omitempty"`     // only in the answer to the request that made it
+	// Lapsed: its issuer could not make it now, so it cannot be used.
+	Lapsed bool `json:"lapsed,omitempty"`
 }
 
-func (s *Server) erasePerson(r *http.Request) (any, error) {
-	p, err := s.findPerson(r.Context(), r.PathValue("person"))
-	if err != nil {
-		return nil, err
-	}
-	return nil, s.o.People.Erase(r.Context(), operator(r), p.ID)
+// PersonInvitationList is all invitations, the latest first.
+type PersonInvitationList struct {
+	Invitations []PersonInvitation `json:"invitations"`
 }
 
-// exportPerson writes an archive. Where it breaks off, the client sees that the end is missing.
-func (s *Server) exportPerson(w http.ResponseWriter, r *http.Request) {
-	p, err := s.findPerson(r.Context(), r.PathValue("person"))
-	if err != nil {
-		s.fail(w, r, err)
-		return
-	}
-	w.Header().Set("Content-Type", "application/zip")
-	w.Header().Set("Content-Disposition", `attachment; filename="`+p.Name+`.zip"`)
-	var o people.ExportOptions
-	if s.o.Affairs != nil {
-		o.Records = vote.New(s.o.Affairs).Export
-	}
-	if err := s.o.People.Export(r.Context(), p.ID, w, o); err != nil {
-		s.log.LogAttrs(r.Context(), slog.LevelWarn, "export broken off", slog.String("request_id", requestID(r.Context())),
-			slog.Any("error", err))
-		panic(http.ErrAbortHandler)
-	}
+// NewPersonInvitation is the body of POST /v1/people-invitations.
+type NewPersonInvitation struct {
+	Note     string   `json:"note,omitempty"`
+	Groups   []string `json:"groups,omitempty"`    // names
+	BytesMax *int64   `json:"bytes_max,omitempty"` // absent: as the rules say
+	Days     int      `json:"days,omitempty"`      // for which it holds; 0: 14
 }
 
-func (s *Server) recoverPerson(r *http.Request) (any, error) {
-	o, err := body[RecoverPerson](r)
-	if err != nil {
-		return nil, err
-	}
-	p, err := s.findPerson(r.Context(), r.PathValue("person"))
-	if err != nil {
-		return nil, err
-	}
-	var key []byte
-	if o.RecoveryKey != "" {
-		if key, err = people.ParseAssociationKey(o.RecoveryKey); err != nil {
-			return nil, err
-		}
-	}
-	i, code, err := s.o.People.RecoveryLink(r.Context(), operator(r), p.ID, key)
-	if err != nil {
-		return nil, err
-	}
-	return PersonLink{ID: i.ID, URL: s.o.PeopleURL() + "/recover/" + code, Ends: i.Ends}, nil
+// PeopleRules are what the association has agreed on.
+type PeopleRules struct {
+	Invitations *int   `json:"invitations"` // open ones that a member may have
+	BytesMax    *int64 `json:"bytes_max"`   // of a new member; 0: no limit
+	KeepDays    *int   `json:"keep_days"`   // for which the things of somebody who left are kept
+	Requests    *bool  `json:"requests"`    // strangers can ask to become members
 }
 
-func toPeopleGroup(g *people.Group) PeopleGroup {
-	return PeopleGroup{ID: g.ID, Name: g.Name, Title: g.Title, Description: g.Description, Count: g.Members}
+// RecoveryKey is the private half of the association's recovery key. No machine keeps it.
+type RecoveryKey struct {
+	Key string `json:"key"`
 }
 
-func (s *Server) listGroups(r *http.Request) (any, error) {
-	groups, err := s.o.People.Groups(r.Context())
-	l := PeopleGroupList{Groups: []PeopleGroup{}}
-	for _, g := range groups {
-		l.Groups = append(l.Groups, toPeopleGroup(g))
-	}
-	return l, err
-}
-
-func (s *Server) createGroup(r *http.Request) (any, error) {
-	n, err := body[NewPeopleGroup](r)
-	if err != nil {
-		return nil, err
-	}
-	g, err := s.o.People.CreateGroup(r.Context(), operator(r), people.NewGroup(n))
-	if err != nil {
-		return nil, err
-	}
-	return toPeopleGroup(g), nil
-}
-
-func (s *Server) getGroup(r *http.Request) (any, error) {
-	g, err := s.findGroup(r.Context(), r.PathValue("group"))
-	if err != nil {
-		return nil, err
-	}
-	members, err := s.o.People.Members(r.Context(), g.ID)
-	out := toPeopleGroup(g)
-	for _, p := range members {
-		out.Members = append(out.Members, p.Name)
-		if slices.Contains(g.Managers, p.ID) {
-			out.Managers = append(out.Managers, p.Name)
-		}
-	}
-	return out, err
-}
-
-func (s *Server) deleteGroup(r *http.Request) (any, error) {
-	g, err := s.findGroup(r.Context(), r.PathValue("group"))
-	if err != nil {
-		return nil, err
-	}
-	return nil, s.o.People.DeleteGroup(r.Context(), operator(r), g.ID)
-}
-
-// memberOf finds whom and which group the path names.
-func (s *Server) memberOf(r *http.Request) (p *people.Person, g *people.Group, err error) {
-	if g, err = s.findGroup(r.Context(), r.PathValue("group")); err != nil {
-		return nil, nil, err
-	}
-	p, err = s.findPerson(r.Context(), r.PathValue("person"))
-	return p, g, err
-}
-
-func (s *Server) addMember(r *http.Request) (any, error) {
-	m, err := body[PeopleMember](r)
-	if err != nil {
-		return nil, err
-	}
-	p, g, err := s.memberOf(r)
-	if err != nil {
-		return nil, err
-	}
-	return nil, s.o.People.Join(r.Context(), operator(r), p.ID, g.ID, m.Manager)
-}
-
-func (s *Server) removeMember(r *http.Request) (any, error) {
-	p, g, err := s.memberOf(r)
-	if err != nil {
-		return nil, err
-	}
-	return nil, s.o.People.Leave(r.Context(), operator(r), p.ID, g.ID)
-}
-
-func (s *Server) toPersonInvitation(ctx context.Context, i *people.Invitation) (PersonInvitation, error) {
-	out := PersonInvitation{ID: i.ID, Note: i.Note, By: i.By.Name, Created: i.Created, Ends: i.Ends, Lapsed: i.Lapsed}
-	var err error
-	if out.Groups, err = s.groupNames(ctx, i.Groups); err != nil || i.UsedBy == "" {
-		return out, err
-	}
-	p, err := s.o.People.Person(ctx, i.UsedBy)
-	if err != nil {
-		return out, err
-	}
-	out.UsedBy = p.Name
-	return out, nil
-}
-
-func (s *Server) listPersonInvitations(r *http.Request) (any, error) {
-	all, err := s.o.People.Invitations(r.Context(), "")
-	if err != nil {
-		return nil, err
-	}
-	l := PersonInvitationList{Invitations: []PersonInvitation{}}
-	for _, i := range all {
-		shown, err := s.toPersonInvitation(r.Context(), i)
-		if err != nil {
-			return nil, err
-		}
-		l.Invitations = append(l.Invitations, shown)
-	}
-	return l, nil
-}
-
-func (s *Server) invitePerson(r *http.Request) (any, error) {
-	n, err := body[NewPersonInvitation](r)
-	if err != nil {
-		return nil, err
-	}
-	o := people.NewInvitation{Note: n.Note, BytesMax: n.BytesMax, Lasts: time.Duration(n.Days) * 24 * time.Hour}
-	if o.Groups, err = s.groupIDs(r.Context(), n.Groups); err != nil {
-		return nil, err
-	}
-	i, code, err := s.o.People.Invite(r.Context(), operator(r), o)
-	if err != nil {
-		return nil, err
-	}
-	out, err := s.toPersonInvitation(r.Context(), i)
-	out.URL = s.o.PeopleURL() + "/join/" + code
-	return out, err
-}
-
-func (s *Server) revokePersonInvitation(r *http.Request) (any, error) {
-	err := s.o.People.Revoke(r.Context(), operator(r), r.PathValue("invitation"))
-	if errors.Is(err, people.ErrNotFound) {
-		err = &Error{Code: NotFound, Message: "there is no such invitation"}
-	}
-	return nil, err
-}
-
-func toPeopleRules(r people.Rules) PeopleRules {
-	return PeopleRules{Invitations: &r.Invitations, BytesMax: &r.BytesMax, KeepDays: &r.KeepDays, Requests: &r.Requests}
-}
-
-func (s *Server) getPeopleRules(r *http.Request) (any, error) {
-	rules, err := s.o.People.Rules(r.Context())
-	return toPeopleRules(rules), err
-}
-
-func (s *Server) changePeopleRules(r *http.Request) (any, error) {
-	ch, err := body[PeopleRules](r)
-	if err != nil {
-		return nil, err
-	}
-	rules, err := s.o.People.SetRules(r.Context(), operator(r), func(now *people.Rules) {
-		setIf(&now.Invitations, ch.Invitations)
-		setIf(&now.BytesMax, ch.BytesMax)
-		setIf(&now.KeepDays, ch.KeepDays)
-		setIf(&now.Requests, ch.Requests)
-	})
-	return toPeopleRules(rules), err
-}
-
-func setIf[T any](field, value *T) {
-	if value != nil {
-		*field = *value
-	}
-}
-
-func (s *Server) createRecoveryKey(r *http.Request) (any, error) {
-	key, err := s.o.People.SetAssociationKey(r.Context(), operator(r))
-	return RecoveryKey{Key: key}, err
-}
-
-func (s *Server) readJournal(r *http.Request) (any, error) {
-	q, err := pageOf(r)
-	if err != nil {
-		return nil, err
-	}
-	if q.Max == 0 || q.Max > catalog.PageMax {
-		q.Max = 100
-	}
-	personID := ""
-	if name := r.URL.Query().Get("person"); name != "" {
-		p, err := s.findPerson(r.Context(), name)
-		if err != nil {
-			return nil, err
-		}
-		personID = p.ID
-	}
-	page, err := s.o.People.AuditLog().Read(r.Context(), q.After, personID, q.Max)
-	if page.Entries == nil {
-		page.Entries = []audit.Entry{}
-	}
-	return Journal{page.Entries, page.Next}, err
+// Journal is a part of the journal of rights, the latest entry first.
+type Journal struct {
+	Entries []audit.Entry `json:"entries"`
+	Next    string        `json:"next,omitempty"`
 }

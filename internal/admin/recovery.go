@@ -1,9 +1,6 @@
 package admin
 
-import (
-	"net/http"
-	"time"
-)
+import "time"
 
 // Recovery is what is left of a cluster that has lost its majority.
 type Recovery struct {
@@ -41,22 +38,4 @@ type RecoverRequest struct {
 // StaleReads is the body of PUT /v1/recovery/reads.
 type StaleReads struct {
 	On bool `json:"on"`
-}
-
-func (s *Server) getRecovery(r *http.Request) (any, error) { return s.o.Cluster.Recovery(r.Context()) }
-
-func (s *Server) recover(r *http.Request) (any, error) {
-	req, err := body[RecoverRequest](r)
-	if err != nil {
-		return nil, err
-	}
-	return s.o.Cluster.Recover(r.Context(), req.Lost)
-}
-
-func (s *Server) readStale(r *http.Request) (any, error) {
-	req, err := body[StaleReads](r)
-	if err != nil {
-		return nil, err
-	}
-	return nil, s.o.Cluster.ReadStale(r.Context(), req.On)
 }

@@ -1,40 +1,16 @@
 package admin
 
-import (
-	"context"
-	"net/http"
-	"net/url"
+import "time"
+
+// WorkerAction is what a worker can be told.
+type WorkerAction string
+
+// The actions.
+const (
+	PauseWorker  WorkerAction = "pause"  // rest until it is resumed, across restarts
+	ResumeWorker WorkerAction = "resume" // go on
+	RunWorker    WorkerAction = "run"    // begin now instead of when it is due
 )
-
-func (s *Server) listWorkers(r *http.Request) (any, error) {
-	if node := r.URL.Query().Get("node"); node != "" {
-		all, err := s.o.WorkersAt(r.Context(), node, WorkerOrder{})
-		return WorkerList{Workers: all}, err
-	}
-	return WorkerList{Workers: s.o.Workers.Workers()}, nil
-}
-
-func (s *Server) tellWorker(a WorkerAction) func(*http.Request) (any, error) {
-	return func(r *http.Request) (any, error) {
-		node := r.URL.Query().Get("node")
-		if node == "" {
-			return s.o.Workers.TellWorker(r.PathValue("worker"), a)
-		}
-		told, err := s.o.WorkersAt(r.Context(), node, WorkerOrder{Worker: r.PathValue("worker"), Action: a})
-		if len(told) == 0 {
-			return nil, err
-		}
-		return told[0], err
-	}
-}
-
-func (s *Server) changeWorker(r *http.Request) (any, error) {
-	ch, err := body[WorkerChange](r)
-	if err != nil {
-		return nil, err
-	}
-	return s.o.Workers.ChangeWorker(r.PathValue("worker"), ch)
-}
 
 // WorkerOrder is what a node is asked about its workers. Without an action it lists all; else it answers with the one.
 type WorkerOrder struct {
@@ -42,15 +18,32 @@ type WorkerOrder struct {
 	Action WorkerAction `json:"action,omitempty"`
 }
 
-// WorkersAt lists the background workers of any node.
-func (c *Client) WorkersAt(ctx context.Context, node string) ([]Worker, error) {
-	var l WorkerList
-	err := c.call(ctx, http.MethodGet, "/v1/workers", url.Values{"node": {node}}, nil, &l)
-	return l.Workers, err
+// Worker is a background worker of the node.
+type Worker struct {
+	Name        string `json:"name"`
+	Description string `json:"description"`
+	State       string `json:"state"`             // idle, busy, throttled, paused or failed
+	Pausing     bool   `json:"pausing,omitempty"` // it will be paused after the step that it is in
+	Done        int64  `json:"done,omitempty"`    // of the present round
+	Total       int64  `json:"total,omitempty"`   // of the present round; 0: not known
+	// RemainingSeconds is how long the round will take at its present pace; 0: not known.
+	RemainingSeconds float64    `json:"remaining_seconds,omitempty"`
+	Steps            uint64     `json:"steps"`    // since the start
+	Failures         uint64     `json:"failures"` // since the start
+	LastError        string     `json:"last_error,omitempty"`
+	LastErrorAt      *time.Time `json:"last_error_at,omitempty"`
+	LastStep         *time.Time `json:"last_step,omitempty"`
+	NextStep         *time.Time `json:"next_step,omitempty"`
+	// Tranquility is how long the worker rests after each step, relative to how long the step took.
+	Tranquility float64 `json:"tranquility"`
 }
 
-// TellWorkerAt gives an order to a worker of any node.
-func (c *Client) TellWorkerAt(ctx context.Context, node string, o WorkerOrder) error {
-	path := "/v1/workers/" + url.PathEscape(o.Worker) + "/" + url.PathEscape(string(o.Action))
-	return c.call(ctx, http.MethodPost, path, url.Values{"node": {node}}, nil, nil)
+// WorkerList is all workers, by name.
+type WorkerList struct {
+	Workers []Worker `json:"workers"`
+}
+
+// WorkerChange is the body of PATCH /v1/workers/{worker}; what is absent stays.
+type WorkerChange struct {
+	Tranquility *float64 `json:"tranquility,omitempty"`
 }

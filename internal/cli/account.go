@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/node/config"
 )
 
@@ -21,7 +22,7 @@ func (a *app) accountCreateCommand() *cobra.Command {
 	var n admin.NewAccount
 	c := &cobra.Command{
 		Use: "create NAME", Short: "Create an account", Args: exactly("NAME"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			n.Name = args[0]
 			account, err := c.CreateAccount(ctx, n)
 			if err != nil {
@@ -37,7 +38,7 @@ func (a *app) accountCreateCommand() *cobra.Command {
 func (a *app) accountListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List accounts", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			accounts, err := c.Accounts(ctx)
 			if err != nil {
 				return err
@@ -55,7 +56,7 @@ func (a *app) accountListCommand() *cobra.Command {
 func (a *app) accountShowCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "show ACCOUNT", Short: "Show an account by name or ID", Args: exactly("ACCOUNT"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			account, err := c.Account(ctx, args[0])
 			if err != nil {
 				return err
@@ -68,7 +69,7 @@ func (a *app) accountShowCommand() *cobra.Command {
 func (a *app) accountRenameCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "rename ACCOUNT NAME", Short: "Rename an account", Args: exactly("ACCOUNT", "NAME"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			account, err := c.ChangeAccount(ctx, args[0], admin.AccountChange{Name: &args[1]})
 			if err != nil {
 				return err
@@ -85,7 +86,7 @@ func (a *app) accountNewBucketsCommand() *cobra.Command {
 have ACLs enabled and public access is not blocked, as on AWS before April 2023.
 "default" removes the override. Existing buckets do not change.`,
 		Args: exactly("ACCOUNT", "open|closed|default"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			said := args[1]
 			if said == "default" {
 				said = ""
@@ -107,7 +108,7 @@ and WebDAV properties in the account's buckets, and its mail and calendars.
 Concurrent writes through several nodes can exceed it slightly; see
 docs/operate/quotas.md.`,
 		Args: exactly("ACCOUNT", "SIZE"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			n, err := config.ParseSize(args[1])
 			if err != nil {
 				return usage("%w", err)
@@ -124,7 +125,7 @@ docs/operate/quotas.md.`,
 func (a *app) accountDeleteCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "delete ACCOUNT", Short: "Delete an account that has no buckets, keys or users", Args: exactly("ACCOUNT"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			if err := c.DeleteAccount(ctx, args[0]); err != nil {
 				return err
 			}

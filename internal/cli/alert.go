@@ -9,7 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/ops/alert"
+	"grange/internal/ops/health"
 )
 
 func (a *app) alertCommand() *cobra.Command {
@@ -44,7 +46,7 @@ mail server.`,
 	f.StringVar(&s.To, "to", "", "Matrix room or comma-separated email addresses of the `RECIPIENTS`")
 	f.StringVar(&s.Language, "language", "en", "`LANGUAGE` of the messages, such as fr")
 	f.BoolVar(&s.NoLetter, "no-letter", false, "do not send the weekly report")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) (err error) {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) (err error) {
 		s.Channel, s.Name = alert.Channel(args[0]), args[1]
 		if s.URL != "" && urlFile != "" || s.URL+urlFile == "" && s.Channel != alert.Mail {
 			return usage("say where messages go, with either --url or --url-file")
@@ -71,7 +73,7 @@ mail server.`,
 func (a *app) alertListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List alert targets and the alerts of the last 30 days", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			l, err := c.Alerts(ctx)
 			if err != nil {
 				return err
@@ -97,7 +99,7 @@ func writeAlerts(w io.Writer, l admin.AlertList) {
 	for _, t := range l.Troubles {
 		lasted := "still open"
 		if t.Ended != nil {
-			lasted = admin.Span(t.Ended.Sub(t.Began))
+			lasted = health.Span(t.Ended.Sub(t.Began))
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\n", day(t.Began), lasted, t.Finding.Text)
 	}
@@ -107,7 +109,7 @@ func (a *app) alertTestCommand() *cobra.Command {
 	var test admin.AlertTest
 	c := &cobra.Command{
 		Use: "test NAME", Short: "Send a test message to an alert target from this node", Args: exactly("NAME"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			if err := c.TestAlertTarget(ctx, args[0], test); err != nil {
 				return err
 			}
@@ -123,7 +125,7 @@ func (a *app) alertTestCommand() *cobra.Command {
 func (a *app) alertRemoveCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove NAME", Short: "Remove an alert target", Args: exactly("NAME"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			if err := c.RemoveAlertTarget(ctx, args[0]); err != nil {
 				return err
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/node/config"
 )
 
@@ -162,7 +163,7 @@ func loadForClient(sources config.Sources) (*config.Loaded, error) {
 }
 
 // client speaks to the node that the flags, the environment or the data directory name.
-func (a *app) client() (*admin.Client, error) {
+func (a *app) client() (*adminclient.Client, error) {
 	l, err := a.settings()
 	if err != nil {
 		return nil, err
@@ -185,7 +186,7 @@ func (a *app) client() (*admin.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return admin.NewClient(strings.TrimSuffix(base, "/"), token), nil
+	return adminclient.New(strings.TrimSuffix(base, "/"), token), nil
 }
 
 func (a *app) getenv(name string) string {
@@ -216,7 +217,7 @@ func tabulated(out io.Writer, text func(w io.Writer)) error {
 
 // called makes a command's function out of one that speaks to the node.
 func (a *app) called(
-	f func(ctx context.Context, c *admin.Client, args []string) error,
+	f func(ctx context.Context, c *adminclient.Client, args []string) error,
 ) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		c, err := a.client()
@@ -224,7 +225,7 @@ func (a *app) called(
 			return err
 		}
 		err = didYouMean(cmd.Context(), cmd, c, args, f(cmd.Context(), c, args))
-		if errors.Is(err, admin.ErrUnreachable) {
+		if errors.Is(err, adminclient.ErrUnreachable) {
 			return fmt.Errorf("no node answers at %s: start it with \"grange server\", or name another with --data-dir or "+
 				"--admin (%w)", c.Base(), err)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/association/books"
 )
 
@@ -24,13 +25,13 @@ func (a *app) membersCommand() *cobra.Command {
 			Use: "import FILE", Short: "Add or update members and users from a CSV file", Args: exactly("FILE"),
 			Long: `Add or update members and users from a CSV file with the columns that "export"
 writes. Only "name" is required. Use "-" to read standard input.`,
-			RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 				return a.importFile(args[0], func(file []byte) (admin.ImportedLines, error) { return c.ImportMembers(ctx, file) })
 			}),
 		},
 		&cobra.Command{
 			Use: "export", Short: "Print the member register as CSV", Args: exactly(),
-			RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+			RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 				return a.printFile(c.ExportMembers(ctx))
 			}),
 		}))
@@ -101,7 +102,7 @@ opening balance.
 	}
 	account := c.Flags().String("account", string(books.Bank),
 		"`NUMBER` of the bank or cash account; 530 is cash")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		return a.importFile(args[0], func(file []byte) (admin.ImportedLines, error) {
 			return client.ImportBooks(ctx, file, *account)
 		})
@@ -116,7 +117,7 @@ func yearFlag(c *cobra.Command) *string {
 func (a *app) booksBalanceCommand() *cobra.Command {
 	c := &cobra.Command{Use: "balance", Short: "Show a year's income statement and balance sheet", Args: exactly()}
 	year := yearFlag(c)
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
 		b, err := client.Balance(ctx, *year)
 		if err != nil {
 			return err
@@ -143,7 +144,7 @@ func (a *app) booksExportCommand() *cobra.Command {
 	year := yearFlag(c)
 	format := c.Flags().String("format", string(books.Entries),
 		"output `FORMAT`: pdf or csv (annual accounts); entries, fec or hledger (all entries)")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
 		return a.printFile(client.ExportBooks(ctx, *year, *format))
 	})
 	return c
@@ -152,7 +153,7 @@ func (a *app) booksExportCommand() *cobra.Command {
 func (a *app) booksReverseCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "reverse NUMBER", Short: "Cancel an entry, such as 2025-0017, with a reversing entry", Args: exactly("NUMBER"),
-		RunE: a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 			r, err := client.ReverseEntry(ctx, args[0])
 			if err != nil {
 				return err
@@ -166,7 +167,7 @@ func (a *app) booksCloseCommand() *cobra.Command {
 	c := &cobra.Command{Use: "close", Short: "Close a financial year permanently", Args: exactly()}
 	year := c.Flags().String("year", "", "`YEAR` in which the financial year starts")
 	yes := c.Flags().Bool("yes", false, "confirm; a closed year cannot be reopened")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
 		if *year == "" || !*yes {
 			return usage("nobody can open a closed year again: name it with --year, and say --yes")
 		}

@@ -14,8 +14,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/ops/backup"
 	"grange/internal/ops/backup/target"
+	"grange/internal/ops/health"
 )
 
 const targetHelp = `TARGET is a directory on the node's machine, such as a USB disk, or
@@ -72,7 +74,7 @@ func (t *backupTarget) of(url string) (admin.BackupTarget, error) {
 func (t *backupTarget) run(
 	job func(args []string) (admin.BackupJob, error), text func(io.Writer, admin.BackupResult) error,
 ) func(*cobra.Command, []string) error {
-	return t.a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+	return t.a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 		j, err := job(args)
 		if err != nil {
 			return err
@@ -127,7 +129,7 @@ func (l *progressLine) show(p backup.Progress) {
 	if p.Total > 0 {
 		text += fmt.Sprintf(": %d %% of %s %s", 100*p.Done/p.Total, humanize.Comma(p.Total), p.Unit)
 		if took := time.Since(l.begun); p.Done > 0 && took > 5*time.Second {
-			text += ", " + admin.Span(took*time.Duration(p.Total-p.Done)/time.Duration(p.Done)) + " left"
+			text += ", " + health.Span(took*time.Duration(p.Total-p.Done)/time.Duration(p.Done)) + " left"
 		}
 	} else if p.Done > 0 {
 		text += fmt.Sprintf(": %s %s", humanize.Comma(p.Done), p.Unit)
@@ -204,7 +206,7 @@ restored without the passphrase, so keep a paper copy off-site.
 		t.checkCommand(), t.drillCommand(), t.forgetCommand(), t.pruneCommand(), t.scheduleCommand(),
 		&cobra.Command{
 			Use: "unschedule", Short: "Stop scheduled backups", Args: exactly(),
-			RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+			RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 				_, err := c.RunBackup(ctx, admin.BackupJob{Do: "unschedule"}, nil)
 				return err
 			}),
@@ -217,7 +219,7 @@ func listBackups(w io.Writer, r admin.BackupResult) error {
 	fmt.Fprintln(w, "NAME\tBEGAN\tBUCKETS\tVERSIONS\tSIZE\tNEW\tCLUSTER")
 	for _, m := range r.Backups {
 		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%s\t%s\t%s\n", m.Name, day(m.Began), m.Buckets, m.Versions, size(m.Bytes),
-			size(m.Added), admin.ShortID(m.Cluster))
+			size(m.Added), health.ShortID(m.Cluster))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/node/config"
 )
 
@@ -23,7 +24,7 @@ func (a *app) bucketCreateCommand() *cobra.Command {
 	var account string
 	c := &cobra.Command{
 		Use: "create NAME --account ACCOUNT", Short: "Create a bucket", Args: exactly("NAME"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			if account == "" {
 				return usage("--account is missing: a bucket belongs to an account")
 			}
@@ -42,7 +43,7 @@ func (a *app) bucketListCommand() *cobra.Command {
 	var account string
 	c := &cobra.Command{
 		Use: "list", Short: "List buckets", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			buckets, err := c.Buckets(ctx, account)
 			if err != nil {
 				return err
@@ -63,7 +64,7 @@ func (a *app) bucketListCommand() *cobra.Command {
 func (a *app) bucketShowCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "show BUCKET", Short: "Show a bucket's usage and replication status", Args: exactly("BUCKET"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			b, err := c.Bucket(ctx, args[0])
 			if err != nil {
 				return err
@@ -77,7 +78,7 @@ func (a *app) bucketDeleteCommand() *cobra.Command {
 	var erase bool
 	command := &cobra.Command{
 		Use: "delete BUCKET", Short: "Delete an empty bucket", Args: exactly("BUCKET"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			remove := c.DeleteBucket
 			if erase {
 				remove = c.EraseBucket
@@ -117,7 +118,7 @@ func (a *app) bucketGrantCommand() *cobra.Command {
 		Args: exactly("BUCKET", "KEY"),
 	}
 	rights := rightFlags(c)
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		if len(rights()) == 0 {
 			return usage("name the rights to give: --read, --write, --owner")
 		}
@@ -136,7 +137,7 @@ func (a *app) bucketRevokeCommand() *cobra.Command {
 		Args: exactly("BUCKET", "KEY"),
 	}
 	rights := rightFlags(c)
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		b, err := client.Revoke(ctx, args[0], args[1], rights())
 		if err != nil {
 			return err
@@ -154,7 +155,7 @@ func (a *app) bucketQuotaCommand() *cobra.Command {
 	}
 	c.Flags().StringVar(&bytes, "size", "", "maximum total `SIZE`, such as 500GB; 0 for unlimited")
 	c.Flags().Int64Var(&objects, "objects", 0, "maximum `NUMBER` of objects; 0 for unlimited")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		b, err := client.Bucket(ctx, args[0])
 		if err != nil {
 			return err
@@ -188,7 +189,7 @@ and 3 for data that cannot. "default" returns to the cluster's factor (see
 The change takes effect immediately. Missing replicas are created, and excess
 replicas are deleted once all others exist. "grange bucket show" reports when
 the result has been verified.`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			n := 0
 			if args[1] != "default" {
 				var err error

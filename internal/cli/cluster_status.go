@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/ops/health"
 )
 
 // writeWhole writes how the whole cluster is, node by node and link by link.
@@ -13,7 +14,7 @@ func writeWhole(w io.Writer, c *admin.ClusterStatus, now time.Time) {
 	fmt.Fprintf(w, "%d of %d nodes are up.\n", countUp(c.Nodes), len(c.Nodes))
 	fmt.Fprintln(w, "\nZONE\tNODE\tSTATE\tCAPACITY\tPARTITIONS\tVOTES\tLEADS\tCOPIES\tHINTS")
 	for _, n := range c.Nodes {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%d\t%d\t%s\t%s\n", or(n.Zone), admin.Called(n.Name, n.ID),
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%d\t%d\t%s\t%s\n", or(n.Zone), health.Called(n.Name, n.ID),
 			nodeState(n, now), capacity(n.Role),
 			n.Partitions, n.Voter, n.Leader, copies(c.Repair, n, now), hints(c.Hints, n.ID))
 	}
@@ -21,7 +22,7 @@ func writeWhole(w io.Writer, c *admin.ClusterStatus, now time.Time) {
 		fmt.Fprintln(w, "\nLINK TO\tSTATE\tRTT\tJITTER\tLOSS\tSENT\tRECEIVED\tQUEUED\tDROPPED")
 	}
 	for _, l := range c.Links {
-		fmt.Fprintf(w, "%s (%s)\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%d\n", admin.Called(l.Name, l.Node), or(l.Zone),
+		fmt.Fprintf(w, "%s (%s)\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%d\n", health.Called(l.Name, l.Node), or(l.Zone),
 			linkState(l, now), milliseconds(l.RTTSeconds),
 			milliseconds(l.JitterSeconds), loss(l), size(int64(l.SentBytes)), size(int64(l.ReceivedBytes)), size(l.QueuedBytes),
 			l.Dropped)
@@ -50,7 +51,7 @@ func copies(all []admin.RepairStatus, n admin.NodeInfo, now time.Time) string {
 		case r.Compared < r.Partitions || r.Proven == nil:
 			return fmt.Sprintf("%d of %d partitions compared", r.Compared, r.Partitions)
 		default:
-			return fmt.Sprintf("all, proven %s ago", admin.Span(now.Sub(*r.Proven)))
+			return fmt.Sprintf("all, proven %s ago", health.Span(now.Sub(*r.Proven)))
 		}
 	}
 	return "-"

@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminserver"
 	"grange/internal/cluster/layout"
 	"grange/internal/lib/id"
+	"grange/internal/ops/health"
 )
 
 // stage is a cluster without machines: scripts play the commands on it. Nodes a… and b… have a place, c… has joined.
@@ -46,7 +48,9 @@ func (w *world) play(t *testing.T) {
 			RTTSeconds: 0.0501, Proposal: &layout.Role{Zone: "rome", Capacity: 50 * gibibyte},
 		},
 	}}
-	api := httptest.NewServer(admin.New(admin.Options{Cluster: s, Status: s.status, Names: s.names, Token: "token"}))
+	api := httptest.NewServer(adminserver.New(adminserver.Options{
+		Cluster: s, Status: s.status, Names: s.names, Token: "token",
+	}))
 	t.Cleanup(api.Close)
 	w.stage = s
 	w.env = append(w.env, "GRANGE_ADMIN="+api.URL, "GRANGE_ADMIN_TOKEN=token")
@@ -169,7 +173,7 @@ func (s *stage) names() admin.Names {
 	names := admin.Names{}
 	for _, n := range s.nodes {
 		if n.Name != "" {
-			names[admin.ShortID(n.ID)] = n.Name
+			names[health.ShortID(n.ID)] = n.Name
 		}
 	}
 	return names
@@ -301,7 +305,7 @@ func (s *stage) Revert(context.Context) error {
 func (s *stage) Forget(_ context.Context, node string) error {
 	n, err := s.find(node)
 	if err == nil && n.Zone != "" {
-		err = &admin.Error{Code: admin.InUse, Message: "node " + admin.ShortID(n.ID) + " votes in 17 groups"}
+		err = &admin.Error{Code: admin.InUse, Message: "node " + health.ShortID(n.ID) + " votes in 17 groups"}
 	}
 	return err
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
+	"grange/internal/ops/health"
 )
 
 // completeTimeout is how long a shell waits for names when somebody presses Tab.
@@ -20,71 +22,71 @@ const completeTimeout = 2 * time.Second
 
 // kinds are the things that arguments name, by the word that stands for them in a command's first line. Each lists
 // names that begin with some text, with a few words behind a tab that say what it is.
-var kinds = map[string]func(ctx context.Context, c *admin.Client, beginning string) ([]string, error){
-	"NODE": func(ctx context.Context, c *admin.Client, _ string) (names []string, err error) {
+var kinds = map[string]func(ctx context.Context, c *adminclient.Client, beginning string) ([]string, error){
+	"NODE": func(ctx context.Context, c *adminclient.Client, _ string) (names []string, err error) {
 		nodes, err := c.Nodes(ctx)
 		for _, n := range nodes {
-			names = append(names, admin.Called(n.Name, n.ID)+"\t"+n.Zone)
+			names = append(names, health.Called(n.Name, n.ID)+"\t"+n.Zone)
 		}
 		return names, err
 	},
-	"BUCKET": func(ctx context.Context, c *admin.Client, beginning string) (names []string, err error) {
+	"BUCKET": func(ctx context.Context, c *adminclient.Client, beginning string) (names []string, err error) {
 		buckets, err := c.BucketsFrom(ctx, beginning)
 		for _, b := range buckets {
 			names = append(names, b.Name+"\tof "+b.Account)
 		}
 		return names, err
 	},
-	"SITE": func(ctx context.Context, c *admin.Client, _ string) (names []string, err error) {
+	"SITE": func(ctx context.Context, c *adminclient.Client, _ string) (names []string, err error) {
 		sites, err := c.Sites(ctx, "")
 		for _, s := range sites {
 			names = append(names, s.Name+"\tof "+s.Account)
 		}
 		return names, err
 	},
-	"KEY": func(ctx context.Context, c *admin.Client, beginning string) (names []string, err error) {
+	"KEY": func(ctx context.Context, c *adminclient.Client, beginning string) (names []string, err error) {
 		keys, err := c.KeysFrom(ctx, beginning)
 		for _, k := range keys {
 			names = append(names, k.ID+"\t"+k.Name)
 		}
 		return names, err
 	},
-	"KMSKEY": func(ctx context.Context, c *admin.Client, _ string) (names []string, err error) {
+	"KMSKEY": func(ctx context.Context, c *adminclient.Client, _ string) (names []string, err error) {
 		keys, err := c.KMSKeys(ctx)
 		for _, k := range keys {
 			names = append(names, k.Name+"\t"+k.State)
 		}
 		return names, err
 	},
-	"ACCOUNT": func(ctx context.Context, c *admin.Client, beginning string) (names []string, err error) {
+	"ACCOUNT": func(ctx context.Context, c *adminclient.Client, beginning string) (names []string, err error) {
 		accounts, err := c.AccountsFrom(ctx, beginning)
 		for _, a := range accounts {
 			names = append(names, a.Name)
 		}
 		return names, err
 	},
-	"PERSON": func(ctx context.Context, c *admin.Client, beginning string) (names []string, err error) {
+	"PERSON": func(ctx context.Context, c *adminclient.Client, beginning string) (names []string, err error) {
 		people, err := c.People(ctx, beginning)
 		for _, p := range people {
 			names = append(names, p.Name+"\t"+p.Title)
 		}
 		return names, err
 	},
-	"GROUP": func(ctx context.Context, c *admin.Client, _ string) (names []string, err error) {
+	"GROUP": func(ctx context.Context, c *adminclient.Client, _ string) (names []string, err error) {
 		groups, err := c.PeopleGroups(ctx)
 		for _, g := range groups {
 			names = append(names, g.Name+"\t"+g.Title)
 		}
 		return names, err
 	},
-	"HOST": func(ctx context.Context, c *admin.Client, _ string) (names []string, err error) {
+	"HOST": func(ctx context.Context, c *adminclient.Client, _ string) (names []string, err error) {
 		routes, err := c.Routes(ctx)
 		for _, r := range routes {
 			names = append(names, r.Host+"\t"+r.Backends[0].URL)
 		}
 		return names, err
 	},
-	"WORKER": func(ctx context.Context, c *admin.Client, _ string) (names []string, err error) {
+	"WORKER": func(ctx context.Context, c *adminclient.Client, _ string) (names []string, err error) {
 		workers, err := c.Workers(ctx)
 		for _, w := range workers {
 			names = append(names, w.Name+"\t"+w.State)
@@ -147,7 +149,7 @@ func (a *app) names(ctx context.Context, kind, beginning string) ([]string, cobr
 }
 
 // didYouMean adds the name that was perhaps meant to an error about one that does not exist.
-func didYouMean(ctx context.Context, c *cobra.Command, client *admin.Client, args []string, err error) error {
+func didYouMean(ctx context.Context, c *cobra.Command, client *adminclient.Client, args []string, err error) error {
 	if !errors.Is(err, &admin.Error{Code: admin.NotFound}) {
 		return err
 	}

@@ -13,8 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/cluster/catalog"
 	"grange/internal/node/config"
+	"grange/internal/ops/health"
 )
 
 // valuesOf lists all settings by path, with their origins.
@@ -32,7 +34,7 @@ func (a *app) configGetCommand() *cobra.Command {
 		Short: "Show cluster-wide settings and the nodes that override them", Args: optional("SETTING"),
 		Long: `Show the cluster-wide settings and the nodes that override them. With SETTING,
 print only its value, or exit with code 3 if the cluster has none.`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			all, err := c.ClusterConfig(ctx)
 			if err != nil {
 				return err
@@ -79,7 +81,7 @@ func writeClusterConfig(w io.Writer, all admin.ClusterConfig) {
 func configNotes(all admin.ClusterConfig) (notes []string) {
 	var stale []string
 	for _, n := range all.Nodes {
-		name := admin.Called(n.Name, n.Node)
+		name := health.Called(n.Name, n.Node)
 		if n.Error != "" {
 			notes = append(notes, fmt.Sprintf("Node %s is down or runs an older program (%s). It fetches the settings later.",
 				name, n.Error))
@@ -110,7 +112,7 @@ func (a *app) configSetCommand() *cobra.Command {
 commas. A node's own file, environment and flags override the cluster's values.
 Nodes use the new values after a restart; see "grange config apply".`,
 		Example: "  grange config set sftp.listen=:2222 console.name='The choir'",
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			change := admin.ConfigChange{Set: map[string]string{}}
 			for _, arg := range args {
 				name, value, ok := strings.Cut(arg, "=")
@@ -130,7 +132,7 @@ Nodes use the new values after a restart; see "grange config apply".`,
 func (a *app) configUnsetCommand() *cobra.Command {
 	return a.onNode(&cobra.Command{
 		Use: "unset SETTING...", Short: "Remove cluster-wide settings", Args: atLeastOne("SETTING"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			return a.changeConfig(ctx, c, admin.ConfigChange{Unset: args})
 		}),
 	})
@@ -140,7 +142,7 @@ func atLeastOne(name string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error { return exactly(name)(c, args[:min(1, len(args))]) }
 }
 
-func (a *app) changeConfig(ctx context.Context, c *admin.Client, change admin.ConfigChange) error {
+func (a *app) changeConfig(ctx context.Context, c *adminclient.Client, change admin.ConfigChange) error {
 	all, err := c.ChangeConfig(ctx, change)
 	if err != nil {
 		return err
@@ -156,7 +158,7 @@ func (a *app) configApplyCommand() *cobra.Command {
 		Long: `Restart the nodes whose settings have changed, one at a time. The command waits
 until each node is serving again, and stops if one fails. Clients see a short
 delay, not refused connections.`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			restarted, all, err := a.applyConfig(ctx, c)
 			if err != nil {
 				return err
@@ -176,7 +178,7 @@ delay, not refused connections.`,
 }
 
 // applyConfig restarts the nodes that need it, the one that is asked last. It returns their names, and the state after.
-func (a *app) applyConfig(ctx context.Context, c *admin.Client) ([]string, admin.ClusterConfig, error) {
+func (a *app) applyConfig(ctx context.Context, c *adminclient.Client) ([]string, admin.ClusterConfig, error) {
 	all, err := c.ClusterConfig(ctx)
 	restarted := []string{}
 	for _, n := range slices.Backward(all.Nodes) {
@@ -186,7 +188,7 @@ func (a *app) applyConfig(ctx context.Context, c *admin.Client) ([]string, admin
 		if all, err = a.restartNode(ctx, c, n); err != nil {
 			break
 		}
-		restarted = append(restarted, admin.Called(n.Name, n.Node))
+		restarted = append(restarted, health.Called(n.Name, n.Node))
 	}
 	return restarted, all, err
 }

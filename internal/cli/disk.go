@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 )
 
 func (a *app) diskCommand() *cobra.Command {
@@ -26,7 +26,7 @@ keeps serving and writes nothing new to the disk. When "grange status" shows it
 empty, remove it from block_dirs and restart the node.`,
 	}
 	c.Flags().BoolVar(&stop, "stop", false, "stop draining and use the disk again")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		d, err := client.DrainDisk(ctx, args[0], !stop)
 		if err != nil {
 			return err

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/netx/dnscheck"
 )
 
@@ -26,7 +27,7 @@ func (a *app) dnsCommand() *cobra.Command {
 func (a *app) dnsCertificatesCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "certificates", Short: "List TLS certificates and their expiry dates", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
 			all, err := client.Certificates(ctx)
 			if err != nil {
 				return err
@@ -77,7 +78,7 @@ records are printed in zone file format.`,
 	c.Flags().StringVar(&server, "server", "", "query the name server at `HOST:PORT` instead of the system resolver")
 	c.Flags().StringArrayVar(&addresses, "address", nil,
 		"expect this public `IP` address instead of the detected ones (repeatable)")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
 		d, err := client.DNS(ctx)
 		if err != nil {
 			return err

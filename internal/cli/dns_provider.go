@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/dns/dnsprovider"
 	"grange/internal/dns/dnsprovider/backend"
 )
@@ -41,7 +41,7 @@ records.`,
 		"read the API token, OVH keys or TSIG key from `FILE` (\"-\" for standard input)")
 	f.StringVar(&settings.Endpoint, "endpoint", "", "custom API `URL`, or HOST:PORT for rfc2136")
 	f.BoolVar(&settings.Replace, "replace", false, "replace the credentials of a zone that already uses this provider")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) (err error) {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) (err error) {
 		if credentialsFile == "" {
 			return usage("name the file with the credentials: --credentials-file FILE")
 		}
@@ -75,7 +75,7 @@ func (a *app) dnsProviderPlanCommand() *cobra.Command {
 	var choices dnsprovider.PlanChoices
 	c := &cobra.Command{
 		Use: "plan DOMAIN", Short: "Show what \"apply\" would change", Args: exactly("DOMAIN"),
-		RunE: a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 			plan, err := client.PlanDNSProvider(ctx, args[0], choices)
 			if err != nil {
 				return err
@@ -138,7 +138,7 @@ func (a *app) dnsProviderApplyCommand() *cobra.Command {
 		Long: `Apply the plan, wait until the records are written, and keep the zone up to date
 from then on. Deleted records are printed; save the output if you may need to
 restore them.`,
-		RunE: a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 			plan, err := client.ApplyDNSProvider(ctx, args[0], choices)
 			if err != nil {
 				return err
@@ -162,7 +162,7 @@ const (
 )
 
 // awaitSync waits for the outcome of the first sync after an apply.
-func awaitSync(ctx context.Context, client *admin.Client, zone string) error {
+func awaitSync(ctx context.Context, client *adminclient.Client, zone string) error {
 	timeout := time.After(providerSyncWait)
 	for {
 		zones, err := client.DNSProviders(ctx)
@@ -191,7 +191,7 @@ func awaitSync(ctx context.Context, client *admin.Client, zone string) error {
 func (a *app) dnsProviderListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List provider-hosted zones and their status", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
 			zones, err := client.DNSProviders(ctx)
 			if err != nil {
 				return err
@@ -229,7 +229,7 @@ func (a *app) dnsProviderRemoveCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "remove DOMAIN",
 		Short: "Stop updating a zone at its provider, leaving the records in place", Args: exactly("DOMAIN"),
-		RunE: a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 			if err := client.RemoveDNSProvider(ctx, args[0]); err != nil {
 				return err
 			}

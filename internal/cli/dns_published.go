@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 )
 
 // publishedZones are the domains whose records Grange publishes itself, so that nobody has to paste them.
@@ -18,7 +19,7 @@ type publishedZones struct {
 }
 
 // readPublishedZones returns none for a node of an older release.
-func readPublishedZones(ctx context.Context, client *admin.Client) (*publishedZones, error) {
+func readPublishedZones(ctx context.Context, client *adminclient.Client) (*publishedZones, error) {
 	hosted, err := client.DNSZones(ctx)
 	if errors.Is(err, &admin.Error{Code: admin.NotFound}) {
 		return &publishedZones{}, nil
@@ -74,7 +75,7 @@ func (p *publishedZones) split(records []string) (toPaste, advice []string) {
 }
 
 // checkDelegations asks the parent of each hosted zone. A parent that gives no answer is left to "dns zone check".
-func (p *publishedZones) checkDelegations(ctx context.Context, client *admin.Client) (all []admin.DNSDelegation) {
+func (p *publishedZones) checkDelegations(ctx context.Context, client *adminclient.Client) (all []admin.DNSDelegation) {
 	for i, z := range p.hosted {
 		if d, err := client.CheckDNSDelegation(ctx, z.Name); err == nil {
 			p.hosted[i].Delegated = d.Delegated

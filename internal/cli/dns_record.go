@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/dns/dnszone"
 	"grange/internal/dns/dnszone/zonefile"
 )
@@ -46,7 +47,7 @@ record overrides the generated records of the same name and type.`,
 			"  grange dns record add lists.example.org MX 10 mail.example.net --ttl 600",
 	}
 	ttl := c.Flags().Uint32("ttl", zonefile.DefaultTTL, "time to live in `SECONDS`")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		request := dnsRecordRequest(args)
 		request.TTL = ttl
 		changes, err := client.AddDNSRecord(ctx, request)
@@ -59,7 +60,7 @@ func (a *app) dnsRecordRemoveCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove DOMAIN TYPE [VALUE...]", Short: "Remove one custom record, or all of a name and type",
 		Args: atLeast("DOMAIN", "TYPE"),
-		RunE: a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 			changes, err := client.RemoveDNSRecords(ctx, dnsRecordRequest(args))
 			return a.showDNSChanges(&changes, false, err)
 		}),
@@ -73,7 +74,7 @@ func ownDNSRecords(all []admin.DNSRecord) []admin.DNSRecord {
 func (a *app) dnsRecordListCommand() *cobra.Command {
 	c := &cobra.Command{Use: "list DOMAIN", Short: "List a zone's records", Args: exactly("DOMAIN")}
 	ownOnly := c.Flags().Bool("own", false, "list only custom records")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		records, err := client.DNSRecords(ctx, args[0])
 		if err != nil {
 			return err
@@ -135,7 +136,7 @@ invalid, the command reports it and changes nothing.`,
 	}
 	c.Flags().BoolVar(&request.Replace, "replace", false, "delete custom records that are not in the file")
 	c.Flags().BoolVar(&request.DryRun, "dry-run", false, "show the changes without making them")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) (err error) {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) (err error) {
 		if request.File, err = a.readZoneFile(args[1]); err != nil {
 			return err
 		}
@@ -162,7 +163,7 @@ func (a *app) readZoneFile(path string) ([]byte, error) {
 func (a *app) dnsZoneExportCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "export DOMAIN", Short: "Export a zone as a zone file", Args: exactly("DOMAIN"),
-		RunE: a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 			file, err := client.ExportDNSZone(ctx, args[0])
 			if err != nil {
 				return err

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 )
 
 func (a *app) dnsZoneCommand() *cobra.Command {
@@ -31,7 +32,7 @@ registrar. If the domain is in use, import its existing records first.`,
 	c.Flags().StringVar(&request.ServerDomain, "server-domain", "",
 		serverDomainHelp+" (default: that of the oldest zone, or this zone)")
 	c.Flags().BoolVar(&request.DNSSEC, "dnssec", false, "sign the zone with DNSSEC")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		request.Name = args[0]
 		return a.showDNSZone(client.AddDNSZone(ctx, request))
 	})
@@ -41,7 +42,7 @@ registrar. If the domain is in use, import its existing records first.`,
 func (a *app) dnsZoneShowCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "show DOMAIN", Short: "Show a zone and its delegation", Args: exactly("DOMAIN"),
-		RunE: a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 			return a.showDNSZone(client.DNSZone(ctx, args[0]))
 		}),
 	}
@@ -96,7 +97,7 @@ func writeDNSRecords(w io.Writer, heading string, records []admin.DNSRecord) {
 func (a *app) dnsZoneListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List zones", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
 			zones, err := client.DNSZones(ctx)
 			if err != nil {
 				return err
@@ -115,7 +116,7 @@ func (a *app) dnsZoneCheckCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "check DOMAIN", Short: "Check a zone's delegation at the registrar",
 		Args: exactly("DOMAIN"),
-		RunE: a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 			d, err := client.CheckDNSDelegation(ctx, args[0])
 			if err != nil {
 				return err
@@ -155,7 +156,7 @@ func (a *app) dnsZoneChangeCommand() *cobra.Command {
 	dnssec := c.Flags().Bool("dnssec", false, "sign the zone; --dnssec=false deletes its signing key")
 	c.Flags().StringVar(&change.ServerDomain, "server-domain", "", serverDomainHelp)
 	c.Flags().BoolVar(&change.Force, "force", false, "disable DNSSEC even if the parent zone may still have a DS record")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		if c.Flags().Changed("dnssec") {
 			change.DNSSEC = dnssec
 		}
@@ -172,7 +173,7 @@ func (a *app) dnsZoneRemoveCommand() *cobra.Command {
 		Use: "remove DOMAIN", Short: "Remove a zone with its custom records and keys", Args: exactly("DOMAIN"),
 	}
 	yes := c.Flags().Bool("yes", false, "remove the zone even if it is delegated to the cluster or has custom records")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		z, err := client.DNSZone(ctx, args[0])
 		if err != nil {
 			return err
@@ -206,7 +207,7 @@ TSIG key is printed once, in BIND syntax.`,
 		Example: "  grange dns secondary add example.org ns2.example.net --notify 192.0.2.53",
 	}
 	add.Flags().StringArrayVar(&secondary.Notify, "notify", nil, "send NOTIFY messages to `IP`[:PORT] (repeatable)")
-	add.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	add.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		secondary.Host = args[1]
 		key, err := client.AddDNSSecondary(ctx, args[0], secondary)
 		if err != nil {
@@ -221,7 +222,7 @@ TSIG key is printed once, in BIND syntax.`,
 	remove := &cobra.Command{
 		Use:   "remove DOMAIN SERVER",
 		Short: "Remove a secondary name server and revoke its key", Args: exactly("DOMAIN", "SERVER"),
-		RunE: a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 			if err := client.RemoveDNSSecondary(ctx, args[0], args[1]); err != nil {
 				return err
 			}

@@ -7,6 +7,7 @@ import (
 	"grange/internal/node/datadir"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/cluster/block/disk"
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/engine"
@@ -50,7 +51,7 @@ func exitCode(err error) int {
 		return exitOfRefusal(refusal.Code)
 	case errors.Is(err, catalog.ErrNotFound), errors.Is(err, engine.ErrNotFound):
 		return 3
-	case errors.Is(err, admin.ErrUnreachable), errors.Is(err, datadir.ErrNotRunning):
+	case errors.Is(err, adminclient.ErrUnreachable), errors.Is(err, datadir.ErrNotRunning):
 		return 5
 	case errors.Is(err, errNotWell):
 		return 8

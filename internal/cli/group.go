@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 )
 
 func (a *app) groupCommand() *cobra.Command {
@@ -27,7 +28,7 @@ func (a *app) groupCreateCommand() *cobra.Command {
 	f.StringVar(&n.Title, "title", "", "display `NAME`, such as \"The choir\"")
 	f.StringVar(&n.Description, "description", "", "free-form `TEXT` that describes the group")
 	f.BoolVar(&n.Account, "account", false, "give the group an account, so that it can own buckets and sites")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		n.Name = args[0]
 		g, err := client.CreatePeopleGroup(ctx, n)
 		if err != nil {
@@ -60,7 +61,7 @@ func (a *app) showGroup(g admin.PeopleGroup) error {
 func (a *app) groupListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List groups", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			groups, err := c.PeopleGroups(ctx)
 			if err != nil {
 				return err
@@ -78,7 +79,7 @@ func (a *app) groupListCommand() *cobra.Command {
 func (a *app) groupShowCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "show GROUP", Short: "Show a group and its members", Args: exactly("GROUP"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			g, err := c.PeopleGroup(ctx, args[0])
 			if err != nil {
 				return err
@@ -92,7 +93,7 @@ func (a *app) groupAddCommand() *cobra.Command {
 	var m admin.PeopleMember
 	c := &cobra.Command{
 		Use: "add GROUP PERSON", Short: "Add a person to a group", Args: exactly("GROUP", "PERSON"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			if err := c.AddMember(ctx, args[0], args[1], m); err != nil {
 				return err
 			}
@@ -113,7 +114,7 @@ func (a *app) groupAddCommand() *cobra.Command {
 func (a *app) groupRemoveCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove GROUP PERSON", Short: "Remove a person from a group", Args: exactly("GROUP", "PERSON"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			if err := c.RemoveMember(ctx, args[0], args[1]); err != nil {
 				return err
 			}
@@ -130,7 +131,7 @@ func (a *app) groupRemoveCommand() *cobra.Command {
 func (a *app) groupDeleteCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "delete GROUP", Short: "Delete an empty group", Args: exactly("GROUP"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			if err := c.DeletePeopleGroup(ctx, args[0]); err != nil {
 				return err
 			}

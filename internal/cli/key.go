@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 )
 
 func (a *app) keyCommand() *cobra.Command {
@@ -63,7 +64,7 @@ func (a *app) keyCreateCommand() *cobra.Command {
 	k := &keyFlags{}
 	c := &cobra.Command{Use: "create", Short: "Create an access key and print its secret", Args: exactly()}
 	k.add(c)
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
 		n, err := k.request(c)
 		if err != nil {
 			return err
@@ -90,7 +91,7 @@ the same key again changes nothing.`,
 	c.Flags().StringVar(&k.Secret, "secret", "",
 		"`SECRET` of the key; visible to other users in the process list")
 	c.Flags().StringVar(&secretFile, "secret-file", "", "read the secret from `FILE`")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
 		n, err := k.request(c)
 		if err != nil {
 			return err
@@ -118,7 +119,7 @@ func (a *app) keyListCommand() *cobra.Command {
 	var account string
 	c := &cobra.Command{
 		Use: "list", Short: "List access keys", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			keys, err := c.Keys(ctx, account)
 			if err != nil {
 				return err
@@ -139,7 +140,7 @@ func (a *app) keyShowCommand() *cobra.Command {
 	var secret bool
 	c := &cobra.Command{
 		Use: "show KEY", Short: "Show an access key", Args: exactly("KEY"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			key, err := c.Key(ctx, args[0], secret)
 			if err != nil {
 				return err
@@ -167,7 +168,7 @@ func (a *app) keyUpdateCommand() *cobra.Command {
 		"restrict the key to its scope; --narrowed=false drops the scope and allows the whole account")
 	f.StringArrayVar(&scope, "scope", nil, "replace the scope with `BUCKET=RIGHTS` (repeatable)")
 	f.BoolVar(&rotate, "rotate-secret", false, "generate and print a new secret; the old one stops working")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		ch := admin.KeyChange{RotateSecret: rotate}
 		ifGiven(c, "name", &ch.Name, name)
 		ifGiven(c, "disabled", &ch.Disabled, disable)
@@ -206,7 +207,7 @@ func ifGiven[T any](c *cobra.Command, flag string, field **T, value T) {
 func (a *app) keyDeleteCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "delete KEY", Short: "Delete an access key and its grants", Args: exactly("KEY"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			if err := c.DeleteKey(ctx, args[0]); err != nil {
 				return err
 			}

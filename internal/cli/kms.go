@@ -11,15 +11,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 )
 
 func (a *app) kmsCommand() *cobra.Command {
 	return a.onNode(group("kms", "Manage server-side encryption with KMS keys (SSE-KMS)",
 		group("key", "Manage KMS keys",
 			a.kmsCreateCommand(), a.kmsListCommand(), a.kmsShowCommand(),
-			a.kmsAccountCommand("grant", "Allow an account to use a KMS key", (*admin.Client).GrantKMSKey),
+			a.kmsAccountCommand("grant", "Allow an account to use a KMS key", (*adminclient.Client).GrantKMSKey),
 			a.kmsAccountCommand("revoke", "Revoke an account's access to a KMS key and the objects encrypted with it",
-				(*admin.Client).RevokeKMSKey),
+				(*adminclient.Client).RevokeKMSKey),
 			a.kmsChangeCommand("rotate", "Rotate a KMS key; earlier versions still decrypt",
 				admin.KMSKeyChange{Rotate: true}),
 			a.kmsChangeCommand("disable", "Disable a KMS key for both encryption and decryption",
@@ -35,7 +36,7 @@ func (a *app) kmsCreateCommand() *cobra.Command {
 		Long: `Generate a KMS key. The cluster stores it encrypted with the first key in
 encryption_key_file. Only accounts that are granted the key can read and write
 with it. A name cannot be reused, even after its key is destroyed.`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			n.Name = args[0]
 			k, err := c.CreateKMSKey(ctx, n)
 			if err != nil {
@@ -51,7 +52,7 @@ with it. A name cannot be reused, even after its key is destroyed.`,
 func (a *app) kmsListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List KMS keys, including destroyed ones", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			keys, err := c.KMSKeys(ctx)
 			if err != nil {
 				return err
@@ -69,7 +70,7 @@ func (a *app) kmsListCommand() *cobra.Command {
 func (a *app) kmsShowCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "show KMSKEY", Short: "Show a KMS key and the buckets that use it by default", Args: exactly("KMSKEY"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			k, err := c.KMSKey(ctx, args[0])
 			if err != nil {
 				return err
@@ -82,7 +83,7 @@ func (a *app) kmsShowCommand() *cobra.Command {
 func (a *app) kmsChangeCommand(name, short string, ch admin.KMSKeyChange) *cobra.Command {
 	return &cobra.Command{
 		Use: name + " KMSKEY", Short: short, Args: exactly("KMSKEY"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			k, err := c.ChangeKMSKey(ctx, args[0], ch)
 			if err != nil {
 				return err
@@ -93,11 +94,11 @@ func (a *app) kmsChangeCommand(name, short string, ch admin.KMSKeyChange) *cobra
 }
 
 func (a *app) kmsAccountCommand(
-	name, short string, do func(*admin.Client, context.Context, string, string) (admin.KMSKey, error),
+	name, short string, do func(*adminclient.Client, context.Context, string, string) (admin.KMSKey, error),
 ) *cobra.Command {
 	return &cobra.Command{
 		Use: name + " KMSKEY ACCOUNT", Short: short, Args: exactly("KMSKEY", "ACCOUNT"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			k, err := do(c, ctx, args[0], args[1])
 			if err != nil {
 				return err
@@ -120,7 +121,7 @@ Earlier backups contain the key until they are removed; see
 docs/operate/encryption.md.`,
 	}
 	c.Flags().StringVar(&confirmed, "confirm", "", "confirm with the key's `NAME` instead of a prompt")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		k, err := client.KMSKey(ctx, args[0])
 		if err != nil {
 			return err

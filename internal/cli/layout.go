@@ -12,7 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/node/config"
+	"grange/internal/ops/health"
 )
 
 func (a *app) layoutCommand() *cobra.Command {
@@ -24,7 +26,7 @@ func (a *app) layoutCommand() *cobra.Command {
 func (a *app) layoutShowCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "show", Short: "Show the layout and any staged changes", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			l, err := c.Layout(ctx)
 			if err != nil {
 				return err
@@ -49,7 +51,7 @@ same. Nothing changes until you run "grange layout apply". NODE is a name, an ID
 or a unique prefix.`,
 	}
 	options := assignFlags(c)
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		o, err := options(args[0])
 		if err != nil {
 			return err
@@ -65,12 +67,12 @@ or a unique prefix.`,
 		}
 		return a.show(n, func(w io.Writer) {
 			if n.Proposal == nil {
-				fmt.Fprintf(w, "node %s has that place already: nothing is staged for it\n", admin.Called(n.Name, n.ID))
+				fmt.Fprintf(w, "node %s has that place already: nothing is staged for it\n", health.Called(n.Name, n.ID))
 				return
 			}
 			fmt.Fprintf(w,
 				"node %s is staged: %s. \"grange layout show\" tells what that means, \"grange layout apply\" does it.\n",
-				admin.Called(n.Name, n.ID), staged(n.Proposal))
+				health.Called(n.Name, n.ID), staged(n.Proposal))
 		})
 	})
 	return c
@@ -115,7 +117,7 @@ meantime, nothing is applied. Nodes that are waiting to join are listed too;
 confirming, or --yes, also accepts them into the cluster.`,
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
 		l, err := client.Layout(ctx)
 		if err != nil {
 			return err
@@ -189,7 +191,7 @@ zones hold 50% more data, but losing two of them loses data.
 
 Nothing changes until you run "grange layout apply". You can change the factor
 at any time.`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			n, err := strconv.Atoi(args[0])
 			if err != nil {
 				return usage("%q is no number of copies: say 2 or 3", args[0])
@@ -208,7 +210,7 @@ func (a *app) layoutRevertCommand() *cobra.Command {
 		Use: "revert", Short: "Discard the staged layout changes", Args: exactly(),
 		Long: `Discard the staged layout changes. A node that has joined but has no role yet
 stays idle until you assign or forget it.`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			if err := c.Revert(ctx); err != nil {
 				return err
 			}
@@ -232,7 +234,7 @@ func writeLayoutView(w io.Writer, l admin.LayoutView) {
 	fmt.Fprintf(w, "layout %d: %s\n\n", l.Current.Epoch, layoutSummary(l.Current))
 	fmt.Fprintln(w, "ZONE\tNODE\tCAPACITY\tPARTITIONS\tHOLDS UP TO")
 	for _, n := range l.Current.Nodes {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%s\n", or(n.Zone), admin.Called(n.Name, n.ID.String()), capacity(n.Role),
+		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%s\n", or(n.Zone), health.Called(n.Name, n.ID.String()), capacity(n.Role),
 			n.Partitions, size(int64(n.Partitions)*l.Current.PartitionBytes))
 	}
 	for _, p := range l.Warnings {
@@ -247,10 +249,10 @@ func writeStagedChanges(w io.Writer, l admin.LayoutView) {
 	fmt.Fprintln(w, "staged:")
 	for _, p := range s.Proposals {
 		if p.New {
-			fmt.Fprintf(w, "  node %s joins: %s\n", admin.Called(p.Name, p.Node), staged(&p.To))
+			fmt.Fprintf(w, "  node %s joins: %s\n", health.Called(p.Name, p.Node), staged(&p.To))
 			continue
 		}
-		fmt.Fprintf(w, "  node %s changes from %s to %s\n", admin.Called(p.Name, p.Node), staged(&p.From),
+		fmt.Fprintf(w, "  node %s changes from %s to %s\n", health.Called(p.Name, p.Node), staged(&p.From),
 			staged(&p.To))
 	}
 	if s.Copies > 0 {
@@ -284,7 +286,7 @@ func writeStaged(w io.Writer, l admin.LayoutView) {
 	}
 	fmt.Fprintln(w, "ZONE\tNODE\tCAPACITY\tPARTITIONS\tFETCHES\tGIVES UP\tHOLDS UP TO")
 	for _, n := range s.Plan.Nodes {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%d\t%s\n", or(n.Zone), admin.Called(n.Name, n.ID.String()), capacity(n.Role),
+		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%d\t%s\n", or(n.Zone), health.Called(n.Name, n.ID.String()), capacity(n.Role),
 			n.Partitions, n.Gains, n.Loses,
 			size(int64(n.Partitions)*s.Plan.PartitionBytes))
 	}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
+	"grange/internal/ops/health"
 )
 
 // joinTimeout is how long "layout apply" waits for accepted machines to connect. They ask every few seconds.
@@ -27,7 +29,7 @@ func writeWaiting(w io.Writer, waiting []admin.WaitingNode) {
 // acceptWaiting shows the machines that wait with what is staged, asks once, and accepts exactly those machines. It
 // returns the layout with their proposals.
 func (a *app) acceptWaiting(
-	ctx context.Context, client *admin.Client, shown admin.LayoutView, waiting []admin.WaitingNode, yes bool,
+	ctx context.Context, client *adminclient.Client, shown admin.LayoutView, waiting []admin.WaitingNode, yes bool,
 ) (admin.LayoutView, error) {
 	err := (&app{out: a.err}).show(nil, func(w io.Writer) {
 		writeWaiting(w, waiting)
@@ -48,7 +50,7 @@ func (a *app) acceptWaiting(
 	}
 	for _, m := range waiting {
 		if _, err := client.Accept(ctx, m.ID); err != nil {
-			return shown, fmt.Errorf("accept %s: %w", admin.Called(m.Name, m.ID), err)
+			return shown, fmt.Errorf("accept %s: %w", health.Called(m.Name, m.ID), err)
 		}
 	}
 	if err := awaitConnected(ctx, client, waiting); err != nil {
@@ -63,7 +65,7 @@ func (a *app) acceptWaiting(
 
 // awaitConnected gives accepted machines the time to connect, so that writes do not wait for them under the new layout.
 // One that stays away is no error, as with any node that is down.
-func awaitConnected(ctx context.Context, client *admin.Client, accepted []admin.WaitingNode) error {
+func awaitConnected(ctx context.Context, client *adminclient.Client, accepted []admin.WaitingNode) error {
 	for timeout := time.After(joinTimeout); ; {
 		machines, err := client.Machines(ctx)
 		if err != nil {

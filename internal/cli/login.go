@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/identity/people"
 )
 
@@ -42,7 +43,7 @@ there. For any other, give the redirect URI from its documentation.`,
 	f.StringArrayVar(&n.Groups, "group", nil, "allow only members of this `GROUP` (repeatable; default: everyone)")
 	f.BoolVar(&n.Public, "public", false, "register a public client, such as a browser or mobile app, with no secret")
 	f.BoolVar(&n.Consent, "consent", false, "ask each person for consent; use this for third-party applications")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		if len(args) == 1 {
 			n.URL = args[0]
 		}
@@ -82,7 +83,7 @@ func (a *app) showLogin(l admin.LoginClient, err error) error {
 func (a *app) loginListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List OIDC clients", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			all, err := c.LoginClients(ctx)
 			if err != nil {
 				return err
@@ -100,7 +101,7 @@ func (a *app) loginListCommand() *cobra.Command {
 func (a *app) loginShowCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "show PROGRAM", Short: "Show an OIDC client by name or client ID", Args: exactly("PROGRAM"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			l, err := c.LoginClient(ctx, args[0])
 			return errors.Join(err, a.showLogin(l, err))
 		}),
@@ -111,7 +112,7 @@ func (a *app) loginSecretCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "secret PROGRAM", Short: "Rotate an OIDC client's secret",
 		Args: exactly("PROGRAM"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			l, err := c.RenewLoginClient(ctx, args[0])
 			return errors.Join(err, a.showLogin(l, err))
 		}),
@@ -121,7 +122,7 @@ func (a *app) loginSecretCommand() *cobra.Command {
 func (a *app) loginDeleteCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "delete PROGRAM", Short: "Delete an OIDC client", Args: exactly("PROGRAM"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			if err := c.DeleteLoginClient(ctx, args[0]); err != nil {
 				return err
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/mail/mta"
 	"grange/internal/mail/mta/mtasts"
 	"grange/internal/mail/mta/outbound"
@@ -20,14 +21,15 @@ func (a *app) mailCommand() *cobra.Command {
 		group("domain", "Manage mail domains",
 			a.mailDomainAddCommand(), a.mailDomainListCommand(), a.mailExitCommand(), a.mailSTSCommand(),
 			a.mailRotateCommand(),
-			a.mailRemoveCommand("domain", "Remove a domain that has no addresses", (*admin.Client).RemoveMailDomain)),
+			a.mailRemoveCommand("domain", "Remove a domain that has no addresses", (*adminclient.Client).RemoveMailDomain)),
 		group("address", "Manage email addresses and aliases",
 			a.mailAddressAddCommand(), a.mailAddressListCommand(), a.mailAddressSetCommand(),
 			a.mailRemoveCommand("address",
-				"Remove an address; it is never given to anyone else", (*admin.Client).RemoveMailAddress)),
+				"Remove an address; it is never given to anyone else", (*adminclient.Client).RemoveMailAddress)),
 		a.mailCheckCommand(), a.mailQueueCommand(), a.mailTraceCommand(), a.mailLimitsCommand(),
-		a.mailSelectionCommand("retry", "Retry queued mail now", "Trying", (*admin.Client).RetryMail),
-		a.mailSelectionCommand("drop", "Delete queued mail without sending a bounce", "Dropped", (*admin.Client).DropMail),
+		a.mailSelectionCommand("retry", "Retry queued mail now", "Trying", (*adminclient.Client).RetryMail),
+		a.mailSelectionCommand("drop", "Delete queued mail without sending a bounce", "Dropped",
+			(*adminclient.Client).DropMail),
 		a.mailStopCommand("stop", "Hold a person's outgoing mail in the queue", true),
 		a.mailStopCommand("resume", "Release a person's held mail and resume sending", false),
 	))
@@ -77,7 +79,7 @@ func (a *app) mailDomainAddCommand() *cobra.Command {
 		Long: `Add a mail domain and print the DNS records that it needs. The domain belongs to
 the association unless you name a person or group, who can then add addresses to
 it.`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			return a.showMailDomain(c.AddMailDomain(ctx, admin.NewMailDomain{Name: args[0], MailOwner: o}))
 		}),
 	}
@@ -88,7 +90,7 @@ it.`,
 func (a *app) mailDomainListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List mail domains", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			all, err := c.MailDomains(ctx)
 			if err != nil {
 				return err
@@ -130,7 +132,7 @@ has none, every node delivers directly.`,
 	f.StringVar(&e.SPFInclude, "spf-include", "",
 		"`DOMAIN` to include in the SPF record, as given by the smarthost's provider")
 	f.BoolVar(&reset, "default", false, "reset to the default route")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) (err error) {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) (err error) {
 		if reset == (len(e.Nodes) > 0 || e.Host+relay != "") {
 			return usage("say either --default, or at least one of --node, --host and --relay")
 		}
@@ -154,7 +156,7 @@ func (a *app) mailSTSCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "mta-sts DOMAIN MODE", Short: "Set a domain's MTA-STS mode: enforce, testing or none",
 		Args: exactly("DOMAIN", "MODE"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			return a.showMailDomain(c.ChangeMailDomain(ctx, args[0], admin.MailDomainChange{STS: mtasts.Mode(args[1])}))
 		}),
 	}
@@ -164,18 +166,18 @@ func (a *app) mailRotateCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "rotate-key DOMAIN",
 		Short: "Rotate a domain's DKIM key; the new key signs once it is in DNS", Args: exactly("DOMAIN"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			return a.showMailDomain(c.ChangeMailDomain(ctx, args[0], admin.MailDomainChange{RotateKey: true}))
 		}),
 	}
 }
 
 func (a *app) mailRemoveCommand(
-	what, short string, remove func(*admin.Client, context.Context, string) error,
+	what, short string, remove func(*adminclient.Client, context.Context, string) error,
 ) *cobra.Command {
 	return &cobra.Command{
 		Use: "remove " + strings.ToUpper(what), Short: short, Args: exactly(strings.ToUpper(what)),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			if err := remove(c, ctx, args[0]); err != nil {
 				return err
 			}
@@ -207,7 +209,7 @@ func (a *app) mailAddressAddCommand() *cobra.Command {
 		Example: "  grange mail address add ada@example.org --person ada\n" +
 			"  grange mail address add board@example.org --group board\n" +
 			"  grange mail address add treasurer@example.org --forward ada@example.org",
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) (err error) {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) (err error) {
 			s.Address = args[0]
 			if s, err = c.AddMailAddress(ctx, s); err != nil {
 				return err
@@ -227,7 +229,7 @@ func (a *app) mailAddressSetCommand() *cobra.Command {
 		Example: "  grange mail address set ada@example.org --forward ''",
 	}
 	mailAddressFlags(c, &s)
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		var ch admin.MailAddressChange
 		ifGiven(c, "forward", &ch.Forward, s.Forward)
 		ifGiven(c, "members-only", &ch.MembersOnly, s.MembersOnly)
@@ -245,7 +247,7 @@ func (a *app) mailAddressSetCommand() *cobra.Command {
 func (a *app) mailAddressListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list [DOMAIN]", Short: "List email addresses", Args: optional("DOMAIN"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			all, err := c.MailAddresses(ctx, cmp.Or(args...))
 			if err != nil {
 				return err

@@ -11,7 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/mail/mta"
+	"grange/internal/ops/health"
 )
 
 func (a *app) mailCheckCommand() *cobra.Command {
@@ -21,7 +23,7 @@ func (a *app) mailCheckCommand() *cobra.Command {
 Without DOMAIN, also probe port 25 of each zone, and check the outbound
 addresses for reverse DNS and blocklist entries. The command fails if it finds a
 problem.`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			all, err := c.CheckMail(ctx, cmp.Or(args...))
 			if err != nil {
 				return err
@@ -73,7 +75,7 @@ func (a *app) mailQueueCommand() *cobra.Command {
 	var person string
 	c := &cobra.Command{
 		Use: "queue", Short: "List queued mail and the reasons for the delay", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			q, err := c.MailQueue(ctx, person)
 			if err != nil {
 				return err
@@ -94,7 +96,7 @@ func writeMailQueue(w io.Writer, q admin.MailQueue) {
 	for _, e := range q.Waiting {
 		next, why := "now", "-"
 		if left := time.Until(e.Next); left > 0 {
-			next = "in " + admin.Span(left)
+			next = "in " + health.Span(left)
 		}
 		if e.SetAside {
 			next = "set aside"
@@ -102,7 +104,7 @@ func writeMailQueue(w io.Writer, q admin.MailQueue) {
 		if e.Last != nil {
 			why = fmt.Sprintf("%s (%s)", e.Last.Reason(), e.Last)
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", e.ID, cmp.Or(e.From, "<>"), e.To, admin.Span(time.Since(e.Since)), next,
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", e.ID, cmp.Or(e.From, "<>"), e.To, health.Span(time.Since(e.Since)), next,
 			why)
 	}
 	if more := q.Total - len(q.Waiting); more > 0 {
@@ -111,12 +113,12 @@ func writeMailQueue(w io.Writer, q admin.MailQueue) {
 }
 
 func (a *app) mailSelectionCommand(
-	name, short, did string, do func(*admin.Client, context.Context, admin.MailSelection) (admin.MailQueue, error),
+	name, short, did string, do func(*adminclient.Client, context.Context, admin.MailSelection) (admin.MailQueue, error),
 ) *cobra.Command {
 	var person string
 	c := &cobra.Command{
 		Use: name + " [ID]", Short: short, Args: optional("ID"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			q, err := do(c, ctx, admin.MailSelection{ID: cmp.Or(args...), Person: person})
 			if err != nil {
 				return err
@@ -134,7 +136,7 @@ func (a *app) mailTraceCommand() *cobra.Command {
 		Long: `Show the delivery log of one message, or of the most recent ones. ID is the
 queue ID from the server's reply, the Received header or a bounce, or the
 Message-ID. Logs are kept for two weeks.`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			all, err := c.TraceMail(ctx, cmp.Or(args...))
 			if err != nil {
 				return err
@@ -156,7 +158,7 @@ func (a *app) mailLimitsCommand() *cobra.Command {
 	}
 	hourly := c.Flags().Int("per-hour", 0, "maximum `NUMBER` of recipients per hour; 0 for the default")
 	daily := c.Flags().Int("per-day", 0, "maximum `NUMBER` of recipients per day; 0 for the default")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		var ch mta.LimitsChange
 		ifGiven(c, "per-hour", &ch.PerHour, *hourly)
 		ifGiven(c, "per-day", &ch.PerDay, *daily)
@@ -172,7 +174,7 @@ func (a *app) mailLimitsCommand() *cobra.Command {
 func (a *app) mailStopCommand(name, short string, stopped bool) *cobra.Command {
 	return &cobra.Command{
 		Use: name + " PERSON", Short: short, Args: exactly("PERSON"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			change := admin.MailLimitsChange{Person: args[0], LimitsChange: mta.LimitsChange{Stopped: &stopped}}
 			return a.showMailLimits(c.ChangeMailLimits(ctx, change))
 		}),

@@ -9,7 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/cluster/layout"
+	"grange/internal/ops/health"
 )
 
 func (a *app) nodeCommand() *cobra.Command {
@@ -32,7 +34,7 @@ encryption keys.`,
 	}
 	c.Flags().DurationVar(&o.ValidFor, "valid-for", 24*time.Hour, "`DURATION` for which the token is valid")
 	c.Flags().BoolVar(&o.Accept, "accept", false, "accept the node that uses the token without confirmation")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
 		i, err := client.Invite(ctx, o)
 		if err != nil {
 			return err
@@ -61,14 +63,14 @@ member can read and write all data that its owner has not encrypted.
 
 NODE is the ID that the machine shows in its log and at /health. Compare the ID,
 because a machine can claim any name.`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			m, err := c.Accept(ctx, args[0])
 			if err != nil {
 				return err
 			}
 			return a.show(m, func(w io.Writer) {
 				fmt.Fprintf(w, "node %s is a member. \"grange layout apply\" gives it its place: %s in %s\n",
-					admin.Called(m.Name, m.ID), capacity(m.Role), m.Role.Zone)
+					health.Called(m.Name, m.ID), capacity(m.Role), m.Role.Zone)
 			})
 		}),
 	}
@@ -83,7 +85,7 @@ it, whatever data or votes it holds, and treat it as lost. The machine can
 rejoin only with an empty data directory and a new token.`,
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		if !yes {
 			if !a.terminal {
 				return usage("there is no terminal to ask on: say --yes")
@@ -107,7 +109,7 @@ rejoin only with an empty data directory and a new token.`,
 				"  1. \"grange layout apply\" gives its work to others; \"grange node forget\" takes it off the list after that.\n"+
 				"  2. Change what it knew: access keys, webhooks, the key of backups. docs/operate/stolen-node.md has "+
 				"the list.\n",
-				admin.Called(b.Name, b.Node))
+				health.Called(b.Name, b.Node))
 		})
 	})
 	return c
@@ -116,7 +118,7 @@ rejoin only with an empty data directory and a new token.`,
 func (a *app) nodeListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List cluster nodes", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			l, err := c.Machines(ctx)
 			if err != nil {
 				return err
@@ -124,7 +126,7 @@ func (a *app) nodeListCommand() *cobra.Command {
 			return a.show(l, func(w io.Writer) {
 				writeNodes(w, l.Nodes, time.Now())
 				for _, m := range l.Waiting {
-					fmt.Fprintf(w, "%s\t%s\twaits to be accepted\t%s\n", or(m.Role.Zone), admin.Called(m.Name, m.ID),
+					fmt.Fprintf(w, "%s\t%s\twaits to be accepted\t%s\n", or(m.Role.Zone), health.Called(m.Name, m.ID),
 						capacity(m.Role))
 				}
 			})
@@ -141,14 +143,14 @@ addresses of the others, so run this once for each isolated node.
 
 The address is remembered, and the command works without a quorum. The peer must
 authenticate as a cluster member.`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			found, err := c.Connect(ctx, args[0])
 			if err != nil {
 				return err
 			}
 			return a.show(found, func(w io.Writer) {
 				fmt.Fprintf(w, "node %s is at %s, and this node reaches %d of %d nodes now\n",
-					admin.Called(found.Name, found.Node), found.Address, found.Reached, found.Nodes)
+					health.Called(found.Name, found.Node), found.Address, found.Reached, found.Nodes)
 				if !found.Up {
 					fmt.Fprintf(w, "it is not connected yet, and is tried again and again: %s\n", or(found.Error))
 				}
@@ -163,12 +165,12 @@ func (a *app) nodeRenameCommand() *cobra.Command {
 		Long: `Rename a node; its ID stays the same. NAME has 1 to 32 lower-case letters,
 digits, dots and hyphens, and must be unique. The name of a forgotten node can
 be reused.`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			n, err := c.Rename(ctx, args[0], args[1])
 			if err != nil {
 				return err
 			}
-			return a.show(n, func(w io.Writer) { fmt.Fprintf(w, "node %s is called %s now\n", admin.ShortID(n.ID), n.Name) })
+			return a.show(n, func(w io.Writer) { fmt.Fprintf(w, "node %s is called %s now\n", health.ShortID(n.ID), n.Name) })
 		}),
 	}
 }
@@ -179,7 +181,7 @@ func (a *app) nodeForgetCommand() *cobra.Command {
 		Long: `Remove a node from the cluster and stop accepting its key. NODE is a name, an ID
 or a unique prefix. A node that still votes or has a role in the layout cannot
 be removed. For a stolen machine, use "grange node block".`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			if err := c.Forget(ctx, args[0]); err != nil {
 				return err
 			}
@@ -192,7 +194,7 @@ be removed. For a stolen machine, use "grange node block".`,
 func writeNodes(w io.Writer, nodes []admin.NodeInfo, now time.Time) {
 	fmt.Fprintln(w, "ZONE\tNODE\tSTATE\tCAPACITY\tPARTITIONS\tVOTES\tLEADS\tRTT\tVERSION\tADDRESS\tSTAGED")
 	for _, n := range nodes {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%d\t%d\t%s\t%s\t%s\t%s\n", or(n.Zone), admin.Called(n.Name, n.ID),
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%d\t%d\t%s\t%s\t%s\t%s\n", or(n.Zone), health.Called(n.Name, n.ID),
 			nodeState(n, now), capacity(n.Role),
 			n.Partitions, n.Voter, n.Leader, milliseconds(n.RTTSeconds), or(n.Version), or(n.Address), staged(n.Proposal))
 	}
@@ -207,7 +209,7 @@ func nodeState(n admin.NodeInfo, now time.Time) string {
 		state = "blocked"
 	}
 	if !n.Since.IsZero() {
-		state += " " + admin.Span(now.Sub(n.Since))
+		state += " " + health.Span(now.Sub(n.Since))
 	}
 	if n.Self {
 		state += ", asked"

@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
+	"grange/internal/ops/health"
 )
 
 const (
@@ -25,7 +27,7 @@ func (a *app) nodeRestartCommand() *cobra.Command {
 		Long: `Restart NODE, or the node that receives this command. A node refuses if it could
 not start with its current settings. Clients see a short delay, not refused
 connections.`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			all, err := c.ClusterConfig(ctx)
 			if err != nil {
 				return err
@@ -41,7 +43,7 @@ connections.`,
 			if _, err := a.restartNode(ctx, c, found[0]); err != nil {
 				return err
 			}
-			name := admin.Called(found[0].Name, found[0].Node)
+			name := health.Called(found[0].Name, found[0].Node)
 			return a.show(map[string]any{"restarted": []string{name}}, func(w io.Writer) {
 				fmt.Fprintf(w, "Restarted: %s.\n", name)
 			})
@@ -63,7 +65,9 @@ func nodesCalled(nodes []admin.NodeConfig, name string) (found []admin.NodeConfi
 }
 
 // restartNode returns when a later process of the node answers, and serves if the earlier one did.
-func (a *app) restartNode(ctx context.Context, c *admin.Client, before admin.NodeConfig) (admin.ClusterConfig, error) {
+func (a *app) restartNode(
+	ctx context.Context, c *adminclient.Client, before admin.NodeConfig,
+) (admin.ClusterConfig, error) {
 	var all admin.ClusterConfig
 	if err := c.RestartNode(ctx, before.Node); err != nil {
 		return all, err
@@ -83,8 +87,8 @@ func (a *app) restartNode(ctx context.Context, c *admin.Client, before admin.Nod
 	})
 	if err != nil {
 		return all, &admin.Error{Code: admin.Unavailable, Message: fmt.Sprintf(
-			"node %s does not serve %s after its restart: look at its log", admin.Called(before.Name, before.Node),
-			admin.Span(restartTimeout))}
+			"node %s does not serve %s after its restart: look at its log", health.Called(before.Name, before.Node),
+			health.Span(restartTimeout))}
 	}
 	return all, nil
 }

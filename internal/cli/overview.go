@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/lib/textfile"
 )
 
@@ -31,7 +32,7 @@ var (
 func (a *app) layoutWhatIfCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "what-if", Short: "Show the effect of losing each zone or node", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			all, err := c.WhatIf(ctx)
 			if err != nil {
 				return err
@@ -67,7 +68,7 @@ JSON; the other documents are XML.
 
 SETTING is one of %v.`, admin.Settings),
 		Args: exactly("BUCKET", "SETTING"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) (err error) {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) (err error) {
 			bucket, name := args[0], admin.Setting(args[1])
 			var document []byte
 			if file != "" {

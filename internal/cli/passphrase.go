@@ -12,6 +12,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/lib/textfile"
 	"grange/internal/ops/backup"
 )
@@ -72,7 +73,7 @@ var nonASCIISpace = regexp.MustCompile(`\p{Zs}`)
 
 // runWithPassphrases runs a job with the first passphrase that the repository accepts.
 func runWithPassphrases(
-	ctx context.Context, c *admin.Client, j admin.BackupJob, passphrases []string, tell func(backup.Progress),
+	ctx context.Context, c *adminclient.Client, j admin.BackupJob, passphrases []string, tell func(backup.Progress),
 ) (result admin.BackupResult, err error) {
 	for _, j.Target.Passphrase = range passphrases {
 		result, err = c.RunBackup(ctx, j, tell)

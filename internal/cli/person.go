@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/node/config"
 )
 
@@ -46,7 +47,7 @@ user name, use "grange person invite".`,
 	f.StringVar(&n.Account, "account", "", "give the person this existing `ACCOUNT`")
 	f.StringVar(&passwordFile, "password-file", "", "read the first password from `FILE` (\"-\" for standard input)")
 	f.BoolVar(&n.Administrator, "administrator", false, "make the person an administrator")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		n.Name = args[0]
 		var err error
 		if n.BytesMax, err = parseQuota(quota); err != nil {
@@ -162,7 +163,7 @@ func (a *app) personInviteCommand() *cobra.Command {
 		"storage quota, a `SIZE` such as 50GB; 0 for unlimited (default: see \"person rules\")",
 	)
 	f.IntVar(&n.Days, "days", 0, "`DAYS` for which the link is valid (default 14)")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
 		if quota != "" {
 			bytes, err := parseQuota(quota)
 			if err != nil {
@@ -183,7 +184,7 @@ func (a *app) personListCommand() *cobra.Command {
 	var prefix string
 	c := &cobra.Command{
 		Use: "list", Short: "List people", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			people, err := c.People(ctx, prefix)
 			if err != nil {
 				return err
@@ -203,7 +204,7 @@ func (a *app) personListCommand() *cobra.Command {
 func (a *app) personShowCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "show PERSON", Short: "Show a person", Args: exactly("PERSON"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			p, err := c.Person(ctx, args[0])
 			return errors.Join(err, a.showPerson(p, err))
 		}),
@@ -229,7 +230,7 @@ func (a *app) personUpdateCommand() *cobra.Command {
 		"make the person an administrator; --administrator=false revokes the role",
 	)
 	f.BoolVar(&confirm, "confirm", false, "confirm a person invited by a member, who can then invite others")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		ch := admin.PersonChange{Confirm: confirm}
 		for flag, to := range map[string]struct {
 			field **string
@@ -272,7 +273,7 @@ given in --recovery-key-file.`,
 	}
 	c.Flags().StringVar(&keyFile, "recovery-key-file", "",
 		"read the association's recovery key from `FILE` (\"-\" for standard input)")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		var o admin.RecoverPerson
 		if keyFile != "" {
 			var err error
@@ -292,7 +293,7 @@ given in --recovery-key-file.`,
 func (a *app) personStateCommand(verb, short, state string) *cobra.Command {
 	return &cobra.Command{
 		Use: verb + " PERSON", Short: short, Args: exactly("PERSON"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			p, err := c.ChangePerson(ctx, args[0], admin.PersonChange{State: &state})
 			if err == nil && state != "active" {
 				defer a.tellLeftBehind(ctx, c, args[0])
@@ -313,7 +314,7 @@ the end of the retention period. Close the account first with "grange person
 close".`,
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "confirm; the data cannot be recovered")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		if !yes {
 			return usage("all that %s has is deleted for good: say --yes if that is meant", args[0])
 		}
@@ -330,7 +331,7 @@ func (a *app) personExportCommand() *cobra.Command {
 		Use:   "export PERSON FILE",
 		Short: "Export a person's data as a ZIP file",
 		Args:  exactly("PERSON", "FILE"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			f, err := os.OpenFile(args[1], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 			if err != nil {
 				return err
@@ -347,7 +348,7 @@ func (a *app) personInvitationsCommand() *cobra.Command {
 	var revoke string
 	c := &cobra.Command{
 		Use: "invitations", Short: "List or revoke invitations", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			if revoke != "" {
 				if err := c.RevokePersonInvitation(ctx, revoke); err != nil {
 					return err
@@ -382,7 +383,7 @@ func (a *app) personRulesCommand() *cobra.Command {
 	f.StringVar(&quota, "quota", "", "quota of new members, a `SIZE` such as 50GB; 0 for unlimited")
 	f.IntVar(&days, "keep-days", 0, "`DAYS` to keep the data of a closed account")
 	f.BoolVar(&requests, "requests", false, "allow the public to request an account; --requests=false disables it")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
 		var ch admin.PeopleRules
 		if f.Changed("invitations") {
 			ch.Invitations = &invitations
@@ -427,7 +428,7 @@ func (a *app) journalCommand() *cobra.Command {
 	var limit int
 	c := &cobra.Command{
 		Use: "journal", Short: "Show the audit log", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			j, err := c.Journal(ctx, person, limit)
 			if err != nil {
 				return err
@@ -466,7 +467,7 @@ where two people must agree to use it.
 The console asks each member for consent and shows them every use. An earlier
 key still unlocks the data of members who consented to it, until they answer for
 the new one.`,
-			RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+			RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 				k, err := c.CreateRecoveryKey(ctx)
 				if err != nil {
 					return err

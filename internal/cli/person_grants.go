@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 )
 
 func (a *app) personGrantsCommand() *cobra.Command {
@@ -27,7 +28,7 @@ resumes if they are restored, unless it has been revoked.`,
 	f.BoolVar(&choice.Lapsed, "revoke-paused", false, "revoke all paused grants")
 	f.BoolVar(&choice.All, "revoke-all", false, "revoke all of the person's grants")
 	f.StringVar(&adopt, "adopt", "", "keep the mail forward with this `ID` working independently of its issuer")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		if adopt != "" {
 			if err := client.AdoptPersonGrant(ctx, args[0], adopt); err != nil {
 				return err
@@ -65,7 +66,7 @@ func writeGrants(w io.Writer, grants []admin.PersonGrant, state func(admin.Perso
 
 // tellLeftBehind lists the paused grants of a person who has just lost rights. It writes to standard error, and never
 // fails the command: the change has been made.
-func (a *app) tellLeftBehind(ctx context.Context, client *admin.Client, person string) {
+func (a *app) tellLeftBehind(ctx context.Context, client *adminclient.Client, person string) {
 	l, err := client.PersonGrants(ctx, person)
 	if err != nil {
 		fmt.Fprintf(a.err, "What %s leaves behind could not be listed: %v\n", person, err)

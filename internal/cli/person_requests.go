@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 )
 
 func (a *app) personRequestsCommand() *cobra.Command {
@@ -21,7 +22,7 @@ for you to send.`,
 	}
 	c.Flags().StringVar(&approve, "approve", "", "create an invitation for the request with this `ID`")
 	c.Flags().StringVar(&dismiss, "dismiss", "", "delete the request with this `ID`")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
 		switch {
 		case approve != "" && dismiss != "":
 			return usage("either --approve or --dismiss")

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 )
 
 func (a *app) reachCommand() *cobra.Command {
@@ -20,7 +21,7 @@ results with the addresses that DNS should return. Nodes also run these probes
 continuously; see docs/operate/reachability.md.`,
 	})
 	c.Flags().BoolVar(&cached, "cached", false, "show the last results without probing")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
 		ask := client.CheckReachability
 		if cached {
 			ask = client.Reachability

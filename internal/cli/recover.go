@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
+	"grange/internal/ops/health"
 )
 
 func (a *app) recoverCommand() *cobra.Command {
@@ -27,7 +29,7 @@ local replicas.`,
 	}
 	c.Flags().StringSliceVar(&lost, "lost", nil,
 		"abandon these `NODES` without a prompt; must list all nodes that are down")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
 		r, err := client.Recovery(ctx)
 		if err != nil {
 			return err
@@ -63,7 +65,7 @@ func (a *app) recoverReadsCommand() *cobra.Command {
 		Long: `Let this node serve reads from its local replicas while the cluster has no
 quorum. The data may be out of date, and writes are rejected. The mode ends when
 the quorum returns or the node stops.`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			if args[0] != "on" && args[0] != "off" {
 				return usage("say on or off, not %q", args[0])
 			}
@@ -88,7 +90,7 @@ func (a *app) writeRecovery(w io.Writer, r admin.Recovery) {
 	fmt.Fprintln(w, "\nWhat is left:")
 	for _, n := range r.Left {
 		fmt.Fprintf(w, "  node %s (%s): %d groups, of %d the newest state; it had everything until %s\n",
-			admin.Called(n.Name, n.Node), n.Zone, n.Groups, n.Newest, day(n.UpTo))
+			health.Called(n.Name, n.Node), n.Zone, n.Groups, n.Newest, day(n.UpTo))
 	}
 	fmt.Fprintln(w,
 		"\nWhat may be missing: whatever the lost nodes acknowledged after that, and content that only they had.\n"+
@@ -98,7 +100,7 @@ func (a *app) writeRecovery(w io.Writer, r admin.Recovery) {
 func lostNames(r admin.Recovery) string {
 	var names []string
 	for _, n := range r.Lost {
-		names = append(names, fmt.Sprintf("node %s (%s)", admin.Called(n.Name, n.Node), n.Zone))
+		names = append(names, fmt.Sprintf("node %s (%s)", health.Called(n.Name, n.Node), n.Zone))
 	}
 	return strings.Join(names, " and ")
 }

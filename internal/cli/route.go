@@ -13,6 +13,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
+	"grange/internal/ops/health"
 )
 
 func (a *app) routeCommand() *cobra.Command {
@@ -86,7 +88,7 @@ that have no route of their own.`,
 			"  grange route add notes.example.org --to http://127.0.0.1:8080 --login choir --login board",
 	}
 	given := routeFlags(c.Flags(), &n.RouteChange)
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		if len(n.Backends) == 0 {
 			return usage("--to is missing: it is where the program runs")
 		}
@@ -107,7 +109,7 @@ func (a *app) routeChangeCommand() *cobra.Command {
 		Long: "Update a route. Values that you omit stay the same. --to replaces all upstreams.",
 	}
 	given := routeFlags(c.Flags(), &ch)
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		if given(); ch.Backends == nil && ch.Health == nil && ch.AnyCertificate == nil &&
 			ch.Login == nil {
 			return usage("say what to change: --to, --health, --login or --any-certificate")
@@ -123,13 +125,13 @@ func (a *app) routeChangeCommand() *cobra.Command {
 func (a *app) routeShowCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "show HOST", Short: "Show a route and the health of its upstreams", Args: exactly("HOST"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			return a.showRoute(ctx, c, args[0])
 		}),
 	}
 }
 
-func (a *app) showRoute(ctx context.Context, c *admin.Client, host string) error {
+func (a *app) showRoute(ctx context.Context, c *adminclient.Client, host string) error {
 	r, err := c.Route(ctx, host)
 	if err != nil {
 		return err
@@ -169,14 +171,14 @@ func programHealth(b admin.Program) string {
 	case b.Since == nil:
 		return b.Error
 	default:
-		return fmt.Sprintf("fails for %s: %s", admin.Span(time.Since(*b.Since)), b.Error)
+		return fmt.Sprintf("fails for %s: %s", health.Span(time.Since(*b.Since)), b.Error)
 	}
 }
 
 func (a *app) routeListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List routes and the health of their upstreams", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			routes, err := c.Routes(ctx)
 			if err != nil {
 				return err
@@ -196,7 +198,7 @@ func (a *app) routeListCommand() *cobra.Command {
 func (a *app) routeRemoveCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove HOST", Short: "Remove a route", Args: exactly("HOST"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			if err := c.RemoveRoute(ctx, args[0]); err != nil {
 				return err
 			}

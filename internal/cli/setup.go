@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/node/config"
 )
 
@@ -31,10 +32,10 @@ type setupRun struct {
 	yes     bool
 	in      *bufio.Reader // where a person answers; nil: nobody is asked
 
-	file    string         // the settings file
-	local   *config.Loaded // what it and the environment say
-	client  *admin.Client  // nil: no node answers
-	absent  error          // why none does
+	file    string              // the settings file
+	local   *config.Loaded      // what it and the environment say
+	client  *adminclient.Client // nil: no node answers
+	absent  error               // why none does
 	cluster admin.ClusterConfig
 	// fileChanged says that the node has to read its settings file again.
 	fileChanged bool

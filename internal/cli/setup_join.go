@@ -16,6 +16,7 @@ import (
 	"grange/internal/cluster/membership"
 	"grange/internal/lib/textfile"
 	"grange/internal/node/config"
+	"grange/internal/ops/health"
 )
 
 // waitsToBeAccepted is in the answer of a node that does.
@@ -137,7 +138,7 @@ func (s *setupRun) noteMember(ctx context.Context, changed bool) error {
 	if err != nil {
 		return err
 	}
-	s.done("join", changed, fmt.Sprintf("node %s is a member", admin.Called(self.Name, self.ID)))
+	s.done("join", changed, fmt.Sprintf("node %s is a member", health.Called(self.Name, self.ID)))
 	if self.Proposal != nil {
 		s.left("site", "has no place in the layout yet", "say \"grange layout apply\"")
 	}

@@ -16,6 +16,7 @@ import (
 	"grange/internal/admin"
 	"grange/internal/lib/textfile"
 	"grange/internal/node/config"
+	"grange/internal/ops/health"
 )
 
 // own is what this node makes of a setting.
@@ -208,7 +209,7 @@ func (s *setupRun) restartNodes(ctx context.Context) error {
 	started := s.cluster.Nodes[0].Started
 	restarted, all, err := s.a.applyConfig(ctx, s.client)
 	if err == nil && s.fileChanged && s.readsFile() && all.Nodes[0].Started.Equal(started) {
-		restarted = append(restarted, admin.Called(all.Nodes[0].Name, all.Nodes[0].Node))
+		restarted = append(restarted, health.Called(all.Nodes[0].Name, all.Nodes[0].Node))
 		all, err = s.a.restartNode(ctx, s.client, all.Nodes[0])
 	}
 	if err != nil {

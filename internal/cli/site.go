@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 )
 
 func (a *app) siteCommand() *cobra.Command {
@@ -28,7 +29,7 @@ func (a *app) siteCreateCommand() *cobra.Command {
 		Use: "create NAME --account ACCOUNT", Short: "Create an empty site", Args: exactly("NAME"),
 		Long: `Create a site and a bucket of the same name for its files. Publish with "grange
 site deploy" or any S3 client. The bucket's content is public.`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			if n.Account == "" {
 				return usage("--account is missing: a site belongs to an account")
 			}
@@ -70,7 +71,7 @@ func (a *app) siteListCommand() *cobra.Command {
 	var account string
 	c := &cobra.Command{
 		Use: "list", Short: "List sites", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			sites, err := c.Sites(ctx, account)
 			if err != nil {
 				return err
@@ -97,7 +98,7 @@ func (a *app) siteListCommand() *cobra.Command {
 func (a *app) siteShowCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "show SITE", Short: "Show a site", Args: exactly("SITE"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			one, err := c.Site(ctx, args[0])
 			if err != nil {
 				return err
@@ -112,7 +113,7 @@ func (a *app) siteVersionsCommand() *cobra.Command {
 		Use: "versions SITE", Short: "List a site's releases, newest first", Args: exactly("SITE"),
 		Long: `List a site's releases, each with an unlisted preview URL. Replaced files are
 kept for 30 days; the bucket's lifecycle configuration can change that.`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			all, err := c.Releases(ctx, args[0])
 			if err != nil {
 				return err
@@ -134,7 +135,7 @@ func (a *app) siteRollbackCommand() *cobra.Command {
 		Long: `Roll a site back to RELEASE, or to the previous release, atomically. The
 rollback is a new release, so it can be undone.`,
 		Args: oneOrTwo("SITE", "RELEASE"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			number := uint64(0)
 			if len(args) > 1 {
 				var err error
@@ -175,7 +176,7 @@ func (a *app) siteDomainCommand() *cobra.Command {
 	change := func(use, short string, of func(domain string) admin.SiteChange) *cobra.Command {
 		return &cobra.Command{
 			Use: use + " SITE DOMAIN", Short: short, Args: exactly("SITE", "DOMAIN"),
-			RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+			RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 				one, err := c.ChangeSite(ctx, args[0], of(args[1]))
 				if err != nil {
 					return err
@@ -201,7 +202,7 @@ because other users of the machine can see a command line.`,
 	}
 	c.Flags().StringVar(&file, "file", "", "read the password from `FILE`")
 	c.Flags().BoolVar(&none, "none", false, "remove the password")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		password := ""
 		if !none {
 			var err error
@@ -238,7 +239,7 @@ func (a *app) siteFreezeCommand() *cobra.Command {
 		Long: `Take an abusive site offline on all nodes immediately. Visitors see the reason
 instead. The freeze survives deploys, and applies to the name even if the site
 is deleted and recreated. "grange site thaw" lifts it.`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			if reason == "" {
 				return usage("--reason is missing: visitors read it")
 			}
@@ -256,7 +257,7 @@ is deleted and recreated. "grange site thaw" lifts it.`,
 func (a *app) siteThawCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "thaw SITE", Short: "Put a frozen site back online", Args: exactly("SITE"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			one, err := c.ChangeSite(ctx, args[0], admin.SiteChange{Frozen: new(string)})
 			if err != nil {
 				return err
@@ -270,7 +271,7 @@ func (a *app) siteDeleteCommand() *cobra.Command {
 	var confirmed string
 	c := &cobra.Command{
 		Use: "delete SITE --confirm SITE", Short: "Delete a site with all its files and releases", Args: exactly("SITE"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			if confirmed != args[0] {
 				return usage("all files of the site are deleted, with its earlier releases: say --confirm %s", args[0])
 			}
@@ -285,7 +286,7 @@ func (a *app) siteDeleteCommand() *cobra.Command {
 }
 
 // theSite is the site that is named, or the only one.
-func theSite(ctx context.Context, c *admin.Client, args []string) (string, error) {
+func theSite(ctx context.Context, c *adminclient.Client, args []string) (string, error) {
 	if len(args) > 1 {
 		return args[1], nil
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/netx/s3sign"
 	"grange/internal/web/site"
 	"grange/internal/web/static"
@@ -46,7 +47,7 @@ GRANGE_ACCESS_KEY and GRANGE_SECRET_KEY to a key that can write to its bucket.`,
 	c.Flags().BoolVar(&o.keep, "keep", false, "keep files that are missing from the directory")
 	c.Flags().StringVar(&o.message, "message", "", "`TEXT` that describes the release")
 	c.Flags().StringVar(&o.to, "to", "", "deploy to the site at `URL` with an access key")
-	byNode := a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	byNode := a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		name, err := theSite(ctx, client, args)
 		if err != nil {
 			return err

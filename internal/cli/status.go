@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 )
 
 // errNotWell is what "status --check" ends with when somebody should look.
@@ -38,7 +39,7 @@ missing backup, and do not affect the state, which is one of:
 	})
 	c.Flags().BoolVar(&check, "check", false, "exit with code 8 unless the cluster is healthy")
 	c.Flags().BoolVar(&watch, "watch", false, "refresh every two seconds until Ctrl-C")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
 		if watch && (check || a.json) {
 			return usage("--watch is for people: it goes neither with --check nor with --json")
 		}

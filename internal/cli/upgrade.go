@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
+	"grange/internal/ops/health"
 )
 
 func (a *app) upgradeCommand() *cobra.Command {
@@ -22,7 +24,7 @@ func (a *app) upgradeStatusCommand() *cobra.Command {
 time. While any node runs the old version, and for a day afterwards, data is
 written in the old format and every node can be rolled back. The upgrade is then
 finalized automatically.`,
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			u, err := c.Upgrade(ctx)
 			if err != nil {
 				return err
@@ -44,7 +46,7 @@ node; if it returns, it is rejected until it is upgraded.`,
 	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
 	c.Flags().StringSliceVar(&o.Without, "without", nil,
 		"do not wait for these dead `NODES`, which ran the old version")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, _ []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
 		if !yes {
 			if !a.terminal {
 				return usage("there is no terminal to ask on: say --yes")
@@ -76,6 +78,6 @@ func writeUpgrade(w io.Writer, u admin.Upgrade) {
 		if n.Format < u.Newest {
 			program = "old"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", or(n.Zone), admin.Called(n.Name, n.Node), state, or(n.Version), program)
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", or(n.Zone), health.Called(n.Name, n.Node), state, or(n.Version), program)
 	}
 }

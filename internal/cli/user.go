@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/lib/textfile"
 )
 
@@ -22,11 +23,11 @@ func (a *app) userCommand() *cobra.Command {
 
 // ofAccount lets a command speak to the node about users of the account that its flag names.
 func (a *app) ofAccount(
-	c *cobra.Command, f func(ctx context.Context, c *admin.Client, account string, args []string) error,
+	c *cobra.Command, f func(ctx context.Context, c *adminclient.Client, account string, args []string) error,
 ) *cobra.Command {
 	var account string
 	c.Flags().StringVar(&account, "account", "", "`ACCOUNT` that the user belongs to (required)")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		if account == "" {
 			return usage("--account ACCOUNT is missing: users of different accounts may have the same name")
 		}
@@ -38,7 +39,7 @@ func (a *app) ofAccount(
 func (a *app) userCreateCommand() *cobra.Command {
 	return a.ofAccount(&cobra.Command{
 		Use: "create NAME", Short: "Create a user with no permissions", Args: exactly("NAME"),
-	}, func(ctx context.Context, c *admin.Client, account string, args []string) error {
+	}, func(ctx context.Context, c *adminclient.Client, account string, args []string) error {
 		u, err := c.CreateUser(ctx, account, admin.NewUser{Name: args[0]})
 		if err != nil {
 			return err
@@ -50,7 +51,7 @@ func (a *app) userCreateCommand() *cobra.Command {
 func (a *app) userListCommand() *cobra.Command {
 	return a.ofAccount(&cobra.Command{
 		Use: "list", Short: "List an account's users", Args: exactly(),
-	}, func(ctx context.Context, c *admin.Client, account string, _ []string) error {
+	}, func(ctx context.Context, c *adminclient.Client, account string, _ []string) error {
 		users, err := c.Users(ctx, account)
 		if err != nil {
 			return err
@@ -67,7 +68,7 @@ func (a *app) userListCommand() *cobra.Command {
 func (a *app) userShowCommand() *cobra.Command {
 	return a.ofAccount(&cobra.Command{
 		Use: "show USER", Short: "Show a user with its policies and keys", Args: exactly("USER"),
-	}, func(ctx context.Context, c *admin.Client, account string, args []string) error {
+	}, func(ctx context.Context, c *adminclient.Client, account string, args []string) error {
 		u, err := c.User(ctx, account, args[0])
 		if err != nil {
 			return err
@@ -79,7 +80,7 @@ func (a *app) userShowCommand() *cobra.Command {
 func (a *app) userDeleteCommand() *cobra.Command {
 	return a.ofAccount(&cobra.Command{
 		Use: "delete USER", Short: "Delete a user that has no access keys, along with its policies", Args: exactly("USER"),
-	}, func(ctx context.Context, c *admin.Client, account string, args []string) error {
+	}, func(ctx context.Context, c *adminclient.Client, account string, args []string) error {
 		if err := c.DeleteUser(ctx, account, args[0]); err != nil {
 			return err
 		}
@@ -94,7 +95,7 @@ func (a *app) userPolicyPutCommand() *cobra.Command {
 		Long: `Create or replace a user's policy from FILE, or from standard input with "-".
 The policy is in the AWS IAM language and has no principal. It applies to all of
 the user's keys immediately.`,
-	}, func(ctx context.Context, c *admin.Client, account string, args []string) error {
+	}, func(ctx context.Context, c *adminclient.Client, account string, args []string) error {
 		document, err := a.readPolicy(args[2])
 		if err != nil {
 			return err
@@ -125,7 +126,7 @@ func (a *app) readPolicy(file string) (json.RawMessage, error) {
 func (a *app) userPolicyGetCommand() *cobra.Command {
 	return a.ofAccount(&cobra.Command{
 		Use: "get USER POLICY", Short: "Print a user's policy", Args: exactly("USER", "POLICY"),
-	}, func(ctx context.Context, c *admin.Client, account string, args []string) error {
+	}, func(ctx context.Context, c *adminclient.Client, account string, args []string) error {
 		document, err := c.UserPolicy(ctx, account, args[0], args[1])
 		if err != nil {
 			return err
@@ -137,7 +138,7 @@ func (a *app) userPolicyGetCommand() *cobra.Command {
 func (a *app) userPolicyDeleteCommand() *cobra.Command {
 	return a.ofAccount(&cobra.Command{
 		Use: "delete USER POLICY", Short: "Delete a user's policy", Args: exactly("USER", "POLICY"),
-	}, func(ctx context.Context, c *admin.Client, account string, args []string) error {
+	}, func(ctx context.Context, c *adminclient.Client, account string, args []string) error {
 		if err := c.DeleteUserPolicy(ctx, account, args[0], args[1]); err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 )
 
 func (a *app) webhookCommand() *cobra.Command {
@@ -36,7 +37,7 @@ secret is printed once.`,
 		"`ACCOUNT` that may use the webhook, or \"*\" (repeatable; default: unchanged, or all)")
 	c.Flags().BoolVar(&sign, "sign", false, "sign messages with a new secret")
 	c.Flags().StringVar(&secretFile, "secret-file", "", "sign messages with the secret in `FILE`")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		switch {
 		case n.URL == "":
 			return usage("--url is missing: it is where events are posted to")
@@ -76,7 +77,7 @@ func webhookAccounts(w admin.Webhook) string {
 func (a *app) webhookListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List webhooks", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			webhooks, err := c.Webhooks(ctx)
 			if err != nil {
 				return err
@@ -94,7 +95,7 @@ func (a *app) webhookListCommand() *cobra.Command {
 func (a *app) webhookDeleteCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "delete NAME", Short: "Delete a webhook and its queued events", Args: exactly("NAME"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			if err := c.DeleteWebhook(ctx, args[0]); err != nil {
 				return err
 			}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 )
 
 func (a *app) workerCommand() *cobra.Command {
@@ -23,7 +24,7 @@ func (a *app) workerCommand() *cobra.Command {
 func (a *app) workerListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List workers and their status", Args: exactly(),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, _ []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			workers, err := c.Workers(ctx)
 			if err != nil {
 				return err
@@ -36,7 +37,7 @@ func (a *app) workerListCommand() *cobra.Command {
 func (a *app) workerTellCommand(name, short string, action admin.WorkerAction) *cobra.Command {
 	return &cobra.Command{
 		Use: name + " WORKER", Short: short, Args: exactly("WORKER"),
-		RunE: a.called(func(ctx context.Context, c *admin.Client, args []string) error {
+		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			worker, err := c.TellWorker(ctx, args[0], action)
 			if err != nil {
 				return err
@@ -53,7 +54,7 @@ func (a *app) workerSetCommand() *cobra.Command {
 	}
 	c.Flags().Float64Var(&tranquility, "tranquility", 0,
 		"sleep `N` times as long as the worker runs, to give clients priority")
-	c.RunE = a.called(func(ctx context.Context, client *admin.Client, args []string) error {
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		if !c.Flags().Changed("tranquility") {
 			return usage("name what to change: --tranquility")
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/ops/health"
 )
 
 // overview is the status of the cluster, arranged by homes. A node that is alone is a cluster of one.
@@ -34,7 +35,7 @@ type machine struct {
 }
 
 // Label is how people call it.
-func (m *machine) Label() string { return admin.Called(m.Name, m.ID) }
+func (m *machine) Label() string { return health.Called(m.Name, m.ID) }
 
 // Condition is its colour. It is green only by its own word.
 func (m *machine) Condition() admin.State {
@@ -115,7 +116,7 @@ func newClusterPage(o *overview, l *language) clusterPage {
 	p := clusterPage{overview: o, Verdict: o.State, Picture: drawCluster(o.Homes)}
 	proven, names := false, admin.Names{}
 	for _, m := range o.Machines {
-		names[admin.ShortID(m.ID)] = m.Label()
+		names[health.ShortID(m.ID)] = m.Label()
 	}
 	for i, f := range o.Findings {
 		f = l.finding(f)

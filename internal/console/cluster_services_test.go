@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/ops/health"
 )
 
 func TestAllIsWellOnlyWhileEveryServiceIs(t *testing.T) {
 	l := readLanguages(readAssets(), "").find("en")
 	pageWith := func(f admin.Finding) clusterPage {
-		s := admin.Status{Whole: wellCluster(3, 1), Services: admin.NewServices(nil), Findings: []admin.Finding{f}}
+		s := admin.Status{Whole: wellCluster(3, 1), Services: health.NewServices(nil), Findings: []admin.Finding{f}}
 		s.Conclude(time.Now())
 		return newClusterPage(newOverview(s, admin.NodeList{}), l)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/cluster/layout"
+	"grange/internal/ops/health"
 	"grange/internal/store/access"
 )
 
@@ -151,7 +152,7 @@ func (s *stepsPage) Transfer() (t transfer) {
 	}
 	each, most := s.Space.Used/int64(plan.Partitions), int64(0)
 	for _, n := range plan.Nodes {
-		one := nodeTransfer{admin.Called(n.Name, n.ID.String()), each * int64(n.Gains), each * int64(n.Loses)}
+		one := nodeTransfer{health.Called(n.Name, n.ID.String()), each * int64(n.Gains), each * int64(n.Loses)}
 		if one.Fetches+one.Frees > 0 {
 			t.Nodes, most = append(t.Nodes, one), max(most, one.Fetches)
 		}

@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/ops/health"
 )
 
 func TestWithoutABackupNotAllIsWell(t *testing.T) {
 	s := admin.Status{Whole: wellCluster(3, 1), Warnings: []admin.Finding{
-		admin.Found(admin.Degraded, "backup-none").Advise("do.first-backup"),
-		admin.Found(admin.Healthy, "not-encrypted").Advise("do.set-key-file"),
+		health.Found(admin.Degraded, "backup-none").Advise("do.first-backup"),
+		health.Found(admin.Healthy, "not-encrypted").Advise("do.set-key-file"),
 	}}
 	report := s.AlertReport(time.Now(), nil)
 	if s.State != admin.Healthy || len(s.Problems)+len(report.Urgent)+len(report.Slow) > 0 || len(report.Warnings) != 1 {

@@ -8,11 +8,12 @@ import (
 	"grange/internal/admin"
 	"grange/internal/cluster/layout"
 	"grange/internal/lib/phrase"
+	"grange/internal/ops/health"
 )
 
 func TestFindingsAreSaidInFrenchUnlessAnotherVersionMadeThem(t *testing.T) {
 	now := time.Now()
-	missing := admin.Found(admin.Degraded, "segments-missing", 1200, "/srv")
+	missing := health.Found(admin.Degraded, "segments-missing", 1200, "/srv")
 	missing.Node = "a1"
 	s := admin.Status{
 		Whole: &admin.ClusterStatus{Nodes: []admin.NodeInfo{

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/lib/phrase"
+	"grange/internal/ops/health"
 	"grange/internal/store/access"
 )
 
@@ -54,7 +56,7 @@ var operatorRoutes = slices.Concat([]*route{
 )
 
 // admin is the admin API with the rights of who asks.
-func (c *call) admin() *admin.Client { return admin.As(c.server.o.Admin, c.who, c.actor()) }
+func (c *call) admin() *adminclient.Client { return adminclient.As(c.server.o.Admin, c.who, c.actor()) }
 
 // Operates tells whether the menu has the pages for operators.
 func (v *view) Operates() bool { return v.server.o.Admin != nil && v.may(access.AdminReadCluster, "") }
@@ -134,7 +136,7 @@ func (l *language) milliseconds(seconds float64) string { return l.figure(second
 // operatorFunctions are those that only the templates for operators need.
 func (l *language) operatorFunctions() template.FuncMap {
 	return template.FuncMap{
-		"tOr": l.sayOr, "span": l.span, "milliseconds": l.milliseconds, "called": admin.Called,
+		"tOr": l.sayOr, "span": l.span, "milliseconds": l.milliseconds, "called": health.Called,
 		"since":   func(t time.Time) string { return l.span(time.Since(t)) },
 		"lasting": func(seconds float64) string { return l.span(time.Duration(seconds * float64(time.Second))) },
 		"counted": func(n int64) string { return l.phrases().Count(n) },

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
+	"grange/internal/admin/adminserver"
 	"grange/internal/dns/dnszone"
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
@@ -32,7 +34,7 @@ func newAdminAPI(parts *storetest.Parts, members *people.People) http.Handler {
 			return dnszone.Addresses{Web: north, Servers: map[string][]netip.Addr{"north": north}}
 		},
 	})
-	return admin.New(admin.Options{
+	return adminserver.New(adminserver.Options{
 		Zones:   zones,
 		Catalog: parts.Catalog, Store: parts.Store, People: members, Token: "never sent",
 		Mail: mta.New(mta.Options{
@@ -116,7 +118,9 @@ func TestHandingOutPowerTakesAFreshLogin(t *testing.T) {
 	}
 }
 
-func (w *world) commandLine() *admin.Client { return admin.As(w.api, access.Administrator, operator) }
+func (w *world) commandLine() *adminclient.Client {
+	return adminclient.As(w.api, access.Administrator, operator)
+}
 
 func TestABucketIsMadeLimitedAndDeletedInHerName(t *testing.T) {
 	w := newWorld(t)

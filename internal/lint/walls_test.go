@@ -81,6 +81,8 @@ var doors = map[string]string{
 	"ops/backup lib/kv":              "a repository is written and read without any store",
 
 	"console admin": "the console is a client of the admin API, as the command line is: one API, the same rights",
+
+	"console admin/adminclient": "the same; the console never imports the server",
 }
 
 // forTests are packages that only tests use: the twins in memory, the suites and the simulated world.
@@ -184,7 +186,7 @@ func TestWalls(t *testing.T) {
 		"cluster/index cluster/block/disk": false, "lib/kv raft/raftgroup": false, "lib/id lib/kv": false,
 		"cluster/repair cluster/membership": false, "cluster/index/item cluster/index/object": false,
 		"cluster/index/engine cluster/index/item": false, "identity/auth web/proxy": false,
-		"mail/mta calendar": false,
+		"mail/mta calendar": false, "console admin/adminserver": false,
 	}
 	for pair, may := range cases {
 		from, to, _ := strings.Cut(pair, " ")

@@ -11,6 +11,7 @@ import (
 	"grange/internal/console"
 	"grange/internal/lib/id"
 	"grange/internal/ops/alert"
+	"grange/internal/ops/health"
 	"grange/internal/raft/transport"
 	tlsnet "grange/internal/raft/transport/tls"
 )
@@ -57,7 +58,7 @@ func (n *node) alertSenders() []id.Node {
 func (n *node) alertFindings(time.Time) (all []admin.Finding) {
 	failing := n.alerts.Failing()
 	for _, name := range slices.Sorted(maps.Keys(failing)) {
-		all = append(all, admin.Found(admin.Healthy, alert.FailingKind, name, failing[name]).About(name).
+		all = append(all, health.Found(admin.Healthy, alert.FailingKind, name, failing[name]).About(name).
 			Advise("do.test-alert", name))
 	}
 	return all

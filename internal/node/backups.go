@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminserver"
 	"grange/internal/lib/id"
 	"grange/internal/lib/kv"
 	"grange/internal/lib/panics"
@@ -19,6 +20,7 @@ import (
 	"grange/internal/ops/backup"
 	"grange/internal/ops/backup/repo"
 	"grange/internal/ops/backup/target"
+	"grange/internal/ops/health"
 )
 
 // backupPatience is how long a job waits for the one before, such as a list of the backups for the first of a schedule.
@@ -30,7 +32,7 @@ type backups struct {
 	busy chan struct{} // has one place
 }
 
-var _ admin.Backups = (*backups)(nil)
+var _ adminserver.Backups = (*backups)(nil)
 
 // RunBackup carries out a job. It ends early when the node stops; what was done is not lost.
 func (b *backups) RunBackup(
@@ -244,15 +246,15 @@ func backupFindings(last *backup.Last, scheduled bool, now time.Time) (all []adm
 	}
 	switch {
 	case last == nil && scheduled:
-		return append(all, admin.Found(admin.Checking, "backup-first"))
+		return append(all, health.Found(admin.Checking, "backup-first"))
 	case last == nil:
 		return nil
 	}
 	if now.Sub(last.Ended) > limit {
-		all = append(all, admin.Found(admin.Degraded, "backup-old", now.Sub(last.Ended)).Advise(remedy))
+		all = append(all, health.Found(admin.Degraded, "backup-old", now.Sub(last.Ended)).Advise(remedy))
 	}
 	if last.Unread > 0 {
-		all = append(all, admin.Found(admin.Degraded, "backup-incomplete", last.Unread).Advise("do.backup-again"))
+		all = append(all, health.Found(admin.Degraded, "backup-incomplete", last.Unread).Advise("do.backup-again"))
 	}
 	return all
 }
@@ -264,7 +266,7 @@ func (b *backups) addStatus(s *admin.Status, now time.Time) {
 	schedule, scheduleErr := backup.ScheduleOf(v)
 	drill, drillErr := backup.LastDrillOf(v)
 	if err = errors.Join(err, scheduleErr, drillErr); err != nil {
-		s.Findings = append(s.Findings, admin.Found(admin.Checking, "backup-unknown", err))
+		s.Findings = append(s.Findings, health.Found(admin.Checking, "backup-unknown", err))
 		return
 	}
 	s.Backup, s.Drill = last, drill
@@ -273,11 +275,11 @@ func (b *backups) addStatus(s *admin.Status, now time.Time) {
 	}
 	if drill != nil && drill.Failure != "" {
 		s.Findings = append(s.Findings,
-			admin.Found(admin.Degraded, "drill-failed", drill.Backup, drill.Failure).Advise("do.drill-again"))
+			health.Found(admin.Degraded, "drill-failed", drill.Backup, drill.Failure).Advise("do.drill-again"))
 	}
 	s.Findings = append(s.Findings, backupFindings(last, schedule != nil, now)...)
 	if last == nil && schedule == nil {
-		s.Warnings = append(s.Warnings, admin.Found(admin.Degraded, "backup-none").Advise("do.first-backup"))
+		s.Warnings = append(s.Warnings, health.Found(admin.Degraded, "backup-none").Advise("do.first-backup"))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/ops/health"
 )
 
 // certificateLeft is how long before its end a certificate is a problem. Those that live for days are renewed sooner.
@@ -19,10 +20,10 @@ func (n *node) certificateFileFindings(now time.Time) []admin.Finding {
 	end := loaded.Leaf.NotAfter
 	switch {
 	case now.After(end):
-		return []admin.Finding{admin.Found(admin.Critical, "certificate-file.expired", c.CertFile,
+		return []admin.Finding{health.Found(admin.Critical, "certificate-file.expired", c.CertFile,
 			end.Format(time.DateOnly)).About(c.CertFile).Advise("do.renew")}
 	case end.Sub(now) < certificateLeft:
-		return []admin.Finding{admin.Found(admin.Degraded, "certificate-file.expires", c.CertFile,
+		return []admin.Finding{health.Found(admin.Degraded, "certificate-file.expires", c.CertFile,
 			end.UTC().Format("2006-01-02 15:04 MST")).About(c.CertFile).Advise("do.renew")}
 	}
 	return nil

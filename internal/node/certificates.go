@@ -14,6 +14,7 @@ import (
 	"grange/internal/admin"
 	"grange/internal/lib/textfile"
 	"grange/internal/node/config"
+	"grange/internal/ops/health"
 	"grange/internal/web/certificates"
 )
 
@@ -111,7 +112,7 @@ func (n *node) certificateFindings(now time.Time) (all []admin.Finding) {
 		if f.Broken {
 			state = admin.Degraded
 		}
-		found := admin.FindingOf(state, f.Text).About(f.Name)
+		found := health.FindingOf(state, f.Text).About(f.Name)
 		if f.Remedy != "" {
 			found = found.Advise("do.certificate", f.Remedy)
 		}

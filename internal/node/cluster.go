@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminserver"
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/discovery"
 	"grange/internal/cluster/layout"
@@ -24,7 +25,7 @@ import (
 // clusterAPI is the cluster as the admin API needs it.
 type clusterAPI struct{ n *node }
 
-var _ admin.Cluster = clusterAPI{}
+var _ adminserver.Cluster = clusterAPI{}
 
 // fresh is the state of the catalog that includes everything that was acknowledged.
 func (c clusterAPI) fresh(ctx context.Context) (*membership.State, error) {
@@ -46,7 +47,7 @@ func (c clusterAPI) decided(ctx context.Context) (*membership.State, error) {
 	return s, err
 }
 
-// Nodes implements admin.Cluster. It answers from memory, so that it works while the cluster cannot decide.
+// Nodes implements adminserver.Cluster. It answers from memory, so that it works while the cluster cannot decide.
 func (c clusterAPI) Nodes(context.Context) ([]admin.NodeInfo, error) {
 	s := c.n.members.State()
 	stats := map[id.Node]tlsnet.PeerStats{}
@@ -121,7 +122,7 @@ func (n *node) leaders() map[id.Node]int {
 	return count
 }
 
-// Invite implements admin.Cluster.
+// Invite implements adminserver.Cluster.
 func (c clusterAPI) Invite(ctx context.Context, o admin.InviteOptions) (admin.Invitation, error) {
 	if _, err := c.decided(ctx); err != nil {
 		return admin.Invitation{}, err
@@ -175,7 +176,7 @@ func find(s *membership.State, name string) (catalog.Node, error) {
 	}
 }
 
-// Assign implements admin.Cluster.
+// Assign implements adminserver.Cluster.
 func (c clusterAPI) Assign(ctx context.Context, o admin.AssignOptions) (admin.NodeInfo, error) {
 	s, err := c.decided(ctx)
 	if err != nil {
@@ -214,7 +215,7 @@ func (c clusterAPI) Assign(ctx context.Context, o admin.AssignOptions) (admin.No
 	return toNodeInfo(s, s.Nodes[n.ID]), nil
 }
 
-// Layout implements admin.Cluster.
+// Layout implements adminserver.Cluster.
 func (c clusterAPI) Layout(ctx context.Context) (admin.LayoutView, error) {
 	s, err := c.fresh(ctx)
 	if err != nil {
@@ -364,7 +365,7 @@ func currentLayout(s *membership.State) admin.Layout {
 	return out
 }
 
-// Apply implements admin.Cluster.
+// Apply implements adminserver.Cluster.
 func (c clusterAPI) Apply(ctx context.Context, o admin.ApplyOptions) (admin.LayoutView, error) {
 	s, err := c.decided(ctx)
 	if err != nil {
@@ -393,7 +394,7 @@ func (c clusterAPI) Apply(ctx context.Context, o admin.ApplyOptions) (admin.Layo
 	return c.Layout(ctx)
 }
 
-// StageCopies implements admin.Cluster.
+// StageCopies implements adminserver.Cluster.
 func (c clusterAPI) StageCopies(ctx context.Context, copies int) (admin.LayoutView, error) {
 	if _, err := c.decided(ctx); err != nil {
 		return admin.LayoutView{}, err
@@ -404,7 +405,7 @@ func (c clusterAPI) StageCopies(ctx context.Context, copies int) (admin.LayoutVi
 	return c.Layout(ctx)
 }
 
-// ChooseCopies implements admin.Cluster.
+// ChooseCopies implements adminserver.Cluster.
 func (c clusterAPI) ChooseCopies(ctx context.Context, b id.Bucket, copies int) error {
 	_, err := c.decided(ctx)
 	if err == nil {
@@ -416,7 +417,7 @@ func (c clusterAPI) ChooseCopies(ctx context.Context, b id.Bucket, copies int) e
 	return err
 }
 
-// Revert implements admin.Cluster.
+// Revert implements adminserver.Cluster.
 func (c clusterAPI) Revert(ctx context.Context) error {
 	s, err := c.decided(ctx)
 	if err != nil {
@@ -437,7 +438,7 @@ func (c clusterAPI) Revert(ctx context.Context) error {
 	return nil
 }
 
-// Rename implements admin.Cluster.
+// Rename implements adminserver.Cluster.
 func (c clusterAPI) Rename(ctx context.Context, node, name string) (admin.NodeInfo, error) {
 	s, err := c.decided(ctx)
 	if err != nil {
@@ -456,7 +457,7 @@ func (c clusterAPI) Rename(ctx context.Context, node, name string) (admin.NodeIn
 	return toNodeInfo(s, s.Nodes[n.ID]), nil
 }
 
-// Forget implements admin.Cluster.
+// Forget implements adminserver.Cluster.
 func (c clusterAPI) Forget(ctx context.Context, name string) error {
 	s, err := c.decided(ctx)
 	if err != nil {
@@ -475,7 +476,7 @@ func (c clusterAPI) Forget(ctx context.Context, name string) error {
 	return membership.Forget(ctx, c.n.catalog, s, n.ID)
 }
 
-// Links implements admin.Cluster.
+// Links implements adminserver.Cluster.
 func (c clusterAPI) Links(context.Context) ([]admin.Link, error) {
 	s := c.n.members.State()
 	stats := map[id.Node]tlsnet.PeerStats{}

@@ -16,6 +16,7 @@ import (
 	"grange/internal/lib/atomicfile"
 	"grange/internal/lib/cadence"
 	"grange/internal/node/config"
+	"grange/internal/ops/health"
 	"grange/internal/store/db"
 )
 
@@ -130,7 +131,7 @@ func (c *configCopy) next() (*config.Loaded, error) { return c.n.o.Loaded.Reload
 // findings tell where this node does not run with the cluster's values.
 func (c *configCopy) findings(time.Time) (all []admin.Finding) {
 	unusable := func(err error) []admin.Finding {
-		return append(all, admin.Found(admin.Degraded, "settings-unusable", oneLine(err)).Advise("do.correct-settings"))
+		return append(all, health.Found(admin.Degraded, "settings-unusable", oneLine(err)).Advise("do.correct-settings"))
 	}
 	if problem := c.problem.Load(); problem != nil {
 		return unusable(*problem)
@@ -143,11 +144,11 @@ func (c *configCopy) findings(time.Time) (all []admin.Finding) {
 		return unusable(err)
 	}
 	for _, s := range next.Overridden() {
-		all = append(all, admin.Found(admin.Healthy, "setting-overridden", s.Path, strconv.Quote(next.Text(s)),
+		all = append(all, health.Found(admin.Healthy, "setting-overridden", s.Path, strconv.Quote(next.Text(s)),
 			strconv.Quote(next.Cluster.Values[s.Path])).About(s.Path))
 	}
 	if paths := c.n.c.RestartNeeded(&next.Config); len(paths) > 0 {
-		all = append(all, admin.Found(admin.Degraded, "restart-needed", strings.Join(paths, ", ")).
+		all = append(all, health.Found(admin.Degraded, "restart-needed", strings.Join(paths, ", ")).
 			Advise("do.apply-config"))
 	}
 	return all

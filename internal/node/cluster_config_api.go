@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminserver"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
 	"grange/internal/netx/certfile"
@@ -31,7 +32,7 @@ const (
 // configAPI is the cluster-wide settings as the admin API needs them.
 type configAPI struct{ n *node }
 
-var _ admin.Configuration = configAPI{}
+var _ adminserver.Configuration = configAPI{}
 
 func invalidRequest(format string, args ...any) error {
 	return &admin.Error{Code: admin.Invalid, Message: fmt.Sprintf(format, args...)}
@@ -79,7 +80,7 @@ func (c configAPI) own(ctx context.Context) admin.NodeConfig {
 	return out
 }
 
-// ClusterConfig implements admin.Configuration.
+// ClusterConfig implements adminserver.Configuration.
 func (c configAPI) ClusterConfig(ctx context.Context) (admin.ClusterConfig, error) {
 	s, self := c.n.members.State(), c.n.dir.Node
 	members := []id.Node{self}
@@ -118,7 +119,7 @@ func (c configAPI) ask(ctx context.Context, member id.Node) (out admin.NodeConfi
 	return out
 }
 
-// ChangeConfig implements admin.Configuration. When it returns, every node that answered has stored the change.
+// ChangeConfig implements adminserver.Configuration. When it returns, every node that answered has stored the change.
 func (c configAPI) ChangeConfig(ctx context.Context, ch admin.ConfigChange) (admin.ClusterConfig, error) {
 	if _, err := clusterAPI(c).decided(ctx); err != nil {
 		return admin.ClusterConfig{}, err
@@ -185,7 +186,7 @@ func changedValues(before map[string]string, ch admin.ConfigChange) (map[string]
 	return values, nil
 }
 
-// RestartNode implements admin.Configuration.
+// RestartNode implements adminserver.Configuration.
 func (c configAPI) RestartNode(ctx context.Context, name string) error {
 	to, err := find(c.n.members.State(), name)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"grange/internal/cluster/membership"
 	"grange/internal/cluster/repair"
 	"grange/internal/lib/id"
+	"grange/internal/ops/health"
 	"grange/internal/raft/transport"
 )
 
@@ -61,7 +62,7 @@ func (n *node) ownStatus(ctx context.Context) ownStatus {
 		out.Findings, out.SetAside, out.Trust = n.findings(time.Now()), n.setAside(), n.trust()
 		out.Space = new(n.space(time.Now()))
 		links, _ := clusterAPI{n}.Links(ctx) // from memory
-		out.Machine = &admin.Machine{Disks: n.diskStatus(), Reach: admin.ReachOf(links)}
+		out.Machine = &admin.Machine{Disks: n.diskStatus(), Reach: health.ReachOf(links)}
 		for _, f := range out.Findings {
 			out.Problems = append(out.Problems, f.String())
 		}
@@ -214,7 +215,7 @@ type nodeAnswer struct {
 // findings are what the node said of itself. One that is there and says nothing is not taken for well.
 func (a nodeAnswer) findings(info admin.NodeInfo) (all []admin.Finding) {
 	if info.Up && a.err != nil && info.Partitions == 0 { // else it is said with its copies
-		all = append(all, admin.Found(admin.Checking, "node-silent", a.err))
+		all = append(all, health.Found(admin.Checking, "node-silent", a.err))
 	}
 	all = append(all, a.own.Findings...)
 	if len(a.own.Findings) == 0 {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/node/config"
 	"grange/internal/node/datadir"
 )
@@ -22,7 +23,7 @@ import (
 type member struct {
 	*running
 	settings *config.Loaded
-	api      *admin.Client
+	api      *adminclient.Client
 }
 
 // clustersAtATime is how many tests run beside each other that have several nodes: these wait most of the time.

@@ -16,7 +16,7 @@ import (
 	tlsnet "grange/internal/raft/transport/tls"
 )
 
-// Connect implements admin.Cluster.
+// Connect implements adminserver.Cluster.
 func (c clusterAPI) Connect(ctx context.Context, text string) (admin.Connection, error) {
 	at := text
 	if _, _, err := net.SplitHostPort(text); err != nil {

@@ -20,6 +20,7 @@ import (
 	"grange/internal/lib/id"
 	"grange/internal/mail/mta/resolver"
 	"grange/internal/node/config"
+	"grange/internal/ops/health"
 )
 
 // openDNS starts to compute the zones. Every node does, since any may lead the cluster or order a certificate.
@@ -103,11 +104,11 @@ func (n *node) dnsZoneFindings(time.Time) (all []admin.Finding) {
 		return nil
 	}
 	for _, c := range problems {
-		found := admin.Found(admin.Healthy, "dns-delegation.outdated", c.Zone)
+		found := health.Found(admin.Healthy, "dns-delegation.outdated", c.Zone)
 		if c.Bogus && c.Delegated {
-			found = admin.Found(admin.Degraded, "dns-delegation.bogus", c.Zone)
+			found = health.Found(admin.Degraded, "dns-delegation.bogus", c.Zone)
 		} else if !c.Delegated {
-			found = admin.Found(admin.Healthy, "dns-delegation.missing", c.Zone)
+			found = health.Found(admin.Healthy, "dns-delegation.missing", c.Zone)
 		}
 		all = append(all, found.About(c.Zone).Advise("do.dns-delegation", c.Zone))
 	}

@@ -15,6 +15,7 @@ import (
 	"grange/internal/dns/dnsprovider/backend"
 	"grange/internal/lib/id"
 	"grange/internal/lib/textfile"
+	"grange/internal/ops/health"
 )
 
 // newDNSProviders makes the service for zones at DNS providers. The leader of the system group writes to them.
@@ -84,20 +85,20 @@ func (n *node) dnsProviderFindings(time.Time) (all []admin.Finding) {
 		return nil
 	}
 	if err != nil {
-		all = append(all, admin.Found(admin.Degraded, "dns-provider-fails.unreadable", err))
+		all = append(all, health.Found(admin.Degraded, "dns-provider-fails.unreadable", err))
 	}
 	for _, z := range zones {
 		var f admin.Finding
 		switch {
 		case z.State == dnsprovider.Failing:
-			f = admin.Found(admin.Degraded, "dns-provider-fails", z.Zone, z.Error)
+			f = health.Found(admin.Degraded, "dns-provider-fails", z.Zone, z.Error)
 		case z.State == dnsprovider.InConflict:
-			f = admin.Found(admin.Healthy, "dns-provider-conflict", z.Zone, z.FirstConflict)
+			f = health.Found(admin.Healthy, "dns-provider-conflict", z.Zone, z.FirstConflict)
 		case z.State == dnsprovider.NotApplied:
-			f = admin.Found(admin.Healthy, "dns-provider-idle", z.Zone)
+			f = health.Found(admin.Healthy, "dns-provider-idle", z.Zone)
 		case !z.HasFailover():
 			ttl := time.Duration(z.MinTTL) * time.Second
-			all = append(all, admin.Found(admin.Healthy, "dns-provider-slow", z.Zone, ttl).About(z.Zone))
+			all = append(all, health.Found(admin.Healthy, "dns-provider-slow", z.Zone, ttl).About(z.Zone))
 			continue
 		default:
 			continue

@@ -35,7 +35,7 @@ func (n *node) goOnDraining() error {
 	return nil
 }
 
-// drainDisk is for admin.Options.DrainDisk.
+// drainDisk is for adminserver.Options.DrainDisk.
 func (n *node) drainDisk(name string, on bool) (admin.Disk, error) {
 	for _, d := range n.diskStatus() {
 		if d.ID != name && d.Path != name {

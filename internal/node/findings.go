@@ -12,6 +12,7 @@ import (
 	"grange/internal/cluster/diskspace"
 	"grange/internal/lib/phrase"
 	"grange/internal/lib/worker"
+	"grange/internal/ops/health"
 	"grange/internal/raft/raftgroup"
 )
 
@@ -19,7 +20,8 @@ import (
 // new to say gets a source of its own here. A text is a clause: "the disk is full".
 func (n *node) findings(now time.Time) (all []admin.Finding) {
 	for _, source := range []func(time.Time) []admin.Finding{
-		n.metaFindings, n.diskFindings, n.roomFindings, n.groupFindings, n.pastFindings, n.workerFindings, n.certificateFileFindings,
+		n.metaFindings, n.diskFindings, n.roomFindings, n.groupFindings, n.pastFindings, n.workerFindings,
+		n.certificateFileFindings,
 		n.configCopy.findings, n.listenerFindings,
 		n.clockFindings, n.lineFindings, n.placeFindings, n.mailFindings,
 		n.refusals.findings, n.troubles.findings, n.inboundFindings, n.keyFindings, n.keyWatch.findings,
@@ -33,7 +35,7 @@ func (n *node) findings(now time.Time) (all []admin.Finding) {
 
 func (n *node) metaFindings(time.Time) []admin.Finding {
 	if err := n.meta.Err(); err != nil {
-		return []admin.Finding{admin.Found(admin.Critical, "metadata-failed", err).Advise("do.restart")}
+		return []admin.Finding{health.Found(admin.Critical, "metadata-failed", err).Advise("do.restart")}
 	}
 	return nil
 }
@@ -41,17 +43,17 @@ func (n *node) metaFindings(time.Time) []admin.Finding {
 func (n *node) diskFindings(time.Time) (all []admin.Finding) {
 	for _, d := range n.blocks.Stats() {
 		if d.Err != nil {
-			all = append(all, admin.Found(admin.Degraded, "disk-failed", d.Disk.Path, d.Err).About(d.Disk.Path).
+			all = append(all, health.Found(admin.Degraded, "disk-failed", d.Disk.Path, d.Err).About(d.Disk.Path).
 				Advise("do.restart-or-replace"))
 		}
 		if d.Draining && d.Drained {
-			all = append(all, admin.Found(admin.Healthy, "disk-draining.done", d.Disk.Path).About(d.Disk.Path))
+			all = append(all, health.Found(admin.Healthy, "disk-draining.done", d.Disk.Path).About(d.Disk.Path))
 		} else if d.Draining {
-			all = append(all, admin.Found(admin.Healthy, "disk-draining", d.Disk.Path, phrase.Bytes(d.Live)).
+			all = append(all, health.Found(admin.Healthy, "disk-draining", d.Disk.Path, phrase.Bytes(d.Live)).
 				About(d.Disk.Path))
 		}
 		if d.Missing > 0 {
-			all = append(all, admin.Found(admin.Degraded, "segments-missing", d.Missing, d.Disk.Path).About(d.Disk.Path).
+			all = append(all, health.Found(admin.Degraded, "segments-missing", d.Missing, d.Disk.Path).About(d.Disk.Path).
 				Advise("do.check-disk"))
 		}
 	}
@@ -63,9 +65,9 @@ func (n *node) roomFindings(time.Time) (all []admin.Finding) {
 	switch n.room.Level() {
 	case diskspace.Enough:
 	case diskspace.Full:
-		all = append(all, admin.Found(admin.Degraded, "disk-full.data", n.dir.Path).About(n.dir.Path).Advise("do.add-disk"))
+		all = append(all, health.Found(admin.Degraded, "disk-full.data", n.dir.Path).About(n.dir.Path).Advise("do.add-disk"))
 	case diskspace.Halted, diskspace.Deaf:
-		all = append(all, admin.Found(admin.Degraded, "disk-full.halted", n.dir.Path).About(n.dir.Path).
+		all = append(all, health.Found(admin.Degraded, "disk-full.halted", n.dir.Path).About(n.dir.Path).
 			Advise("do.free", phrase.Bytes(n.room.Wanted())))
 	}
 	for _, d := range n.blocks.Stats() {
@@ -74,7 +76,7 @@ func (n *node) roomFindings(time.Time) (all []admin.Finding) {
 			subject, said = n.dir.Path, n.room.IsFull()
 		}
 		if d.State == disk.StateFull && !said {
-			all = append(all, admin.Found(admin.Degraded, "disk-full", d.Disk.Path).About(subject).Advise("do.add-disk"))
+			all = append(all, health.Found(admin.Degraded, "disk-full", d.Disk.Path).About(subject).Advise("do.add-disk"))
 		}
 	}
 	return all
@@ -84,12 +86,12 @@ func (n *node) roomFindings(time.Time) (all []admin.Finding) {
 func (n *node) groupFindings(time.Time) (all []admin.Finding) {
 	for _, g := range n.groupStatus() {
 		if g.Error != "" {
-			all = append(all, admin.Found(admin.Degraded, "replica-broken.aside", g.ID, g.Error).About(fmt.Sprint(g.ID)).
+			all = append(all, health.Found(admin.Degraded, "replica-broken.aside", g.ID, g.Error).About(fmt.Sprint(g.ID)).
 				Advise("do.restart-or-rejoin"))
 		}
 	}
 	for g, err := range n.unopened.all() {
-		all = append(all, admin.Found(admin.Degraded, "replica-broken.closed", uint32(g), err).
+		all = append(all, health.Found(admin.Degraded, "replica-broken.closed", uint32(g), err).
 			About(fmt.Sprint(uint32(g))).Advise("do.restart-or-rejoin"))
 	}
 	return all
@@ -109,9 +111,9 @@ func (n *node) workerFindings(time.Time) (all []admin.Finding) {
 	for _, w := range n.running.Load().Workers() {
 		switch w.State {
 		case string(worker.Failed):
-			all = append(all, admin.Found(admin.Degraded, "worker-fails", w.Name, w.LastError).About(w.Name))
+			all = append(all, health.Found(admin.Degraded, "worker-fails", w.Name, w.LastError).About(w.Name))
 		case string(worker.Paused):
-			all = append(all, admin.Found(admin.Checking, "worker-paused", w.Name).About(w.Name))
+			all = append(all, health.Found(admin.Checking, "worker-paused", w.Name).About(w.Name))
 		}
 	}
 	return all
@@ -131,7 +133,7 @@ func (n *node) lineFindings(time.Time) (all []admin.Finding) {
 			continue
 		}
 		if loss := float64(p.Resent) / float64(p.Segments); loss > lossMax {
-			all = append(all, admin.Found(admin.Healthy, "line-loses", p.Node.Short(), int(math.Round(100*loss))).
+			all = append(all, health.Found(admin.Healthy, "line-loses", p.Node.Short(), int(math.Round(100*loss))).
 				About(p.Node.String()))
 		}
 	}
@@ -196,7 +198,7 @@ func (t *troubles) findings(now time.Time) (all []admin.Finding) {
 		if x.times == 0 || ago > troubleFor {
 			continue
 		}
-		f := admin.Found(admin.Degraded, told.text, x.text, ago)
+		f := health.Found(admin.Degraded, told.text, x.text, ago)
 		if x.times > 1 {
 			f = f.Extend("repeated", x.times)
 		}

@@ -14,6 +14,7 @@ import (
 	"grange/internal/admin"
 	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
+	"grange/internal/ops/health"
 	tlsnet "grange/internal/raft/transport/tls"
 )
 
@@ -118,7 +119,7 @@ func (n *node) ready() (served, written error) {
 		return *why, *why
 	}
 	if age := time.Since(time.Unix(0, n.health.looked.Load())); age > healthOld {
-		err := fmt.Errorf("the node is overloaded: it has not looked after itself for %s", admin.Span(age))
+		err := fmt.Errorf("the node is overloaded: it has not looked after itself for %s", health.Span(age))
 		return err, err
 	}
 	if n.shortages.RefusesWrites() || n.shortages.ContentFull() {
@@ -127,7 +128,7 @@ func (n *node) ready() (served, written error) {
 	return nil, nil
 }
 
-var expelled = admin.Found(admin.Critical, "expelled").Advise("do.join-anew")
+var expelled = health.Found(admin.Critical, "expelled").Advise("do.join-anew")
 
 // expulsionWatch notices that this node was expelled. It may never hear of it by the catalog, of which it gets nothing
 // more.

@@ -14,6 +14,7 @@ import (
 	"grange/internal/lib/id"
 	"grange/internal/lib/kv"
 	"grange/internal/lib/panics"
+	"grange/internal/ops/health"
 	"grange/internal/ops/timeseries"
 )
 
@@ -116,7 +117,7 @@ func (n *node) gatherHistory(ctx context.Context, span timeseries.Span, name str
 	wait.Wait()
 	for i, other := range nodes {
 		if !told[i] {
-			h.Missing = append(h.Missing, admin.Called(other.Name, other.ID.String()))
+			h.Missing = append(h.Missing, health.Called(other.Name, other.ID.String()))
 		}
 	}
 	h.Points = timeseries.Merge(span, time.Now(), slots...)

@@ -15,6 +15,7 @@ import (
 	"grange/internal/lib/seal"
 	"grange/internal/lib/textfile"
 	"grange/internal/node/datadir"
+	"grange/internal/ops/health"
 )
 
 const (
@@ -117,20 +118,20 @@ func (w *keyWatch) findings(time.Time) (all []admin.Finding) {
 		if w.unusable() != nil {
 			state = admin.Critical
 		}
-		all = append(all, admin.Found(state, "secrets-unreadable", s.unreadable, s.total,
+		all = append(all, health.Found(state, "secrets-unreadable", s.unreadable, s.total,
 			strings.Join(s.missingKeys, ", ")).Advise("do.same-key"))
 	}
 	file, loaded := w.file.Load(), datadir.KeyIDs(w.n.ring)
 	switch {
 	case file == nil || slices.Equal(file.keys, loaded):
 	case file.err != nil:
-		all = append(all, admin.Found(admin.Degraded, "key-file-lost", file.err).Advise("do.restore-key-file"))
+		all = append(all, health.Found(admin.Degraded, "key-file-lost", file.err).Advise("do.restore-key-file"))
 	case w.lacksNeededKey(file.keys):
-		all = append(all, admin.Found(admin.Degraded, "key-file-lost.key").Advise("do.restore-key-file"))
+		all = append(all, health.Found(admin.Degraded, "key-file-lost.key").Advise("do.restore-key-file"))
 	case file.keys[0] != loaded[0]:
-		all = append(all, admin.Found(admin.Healthy, "key-file-changed.first"))
+		all = append(all, health.Found(admin.Healthy, "key-file-changed.first"))
 	default:
-		all = append(all, admin.Found(admin.Healthy, "key-file-changed"))
+		all = append(all, health.Found(admin.Healthy, "key-file-changed"))
 	}
 	return all
 }

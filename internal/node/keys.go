@@ -5,6 +5,7 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/lib/id"
+	"grange/internal/ops/health"
 	"grange/internal/store/kms"
 )
 
@@ -19,14 +20,14 @@ func (n *node) keyFindings(now time.Time) (all []admin.Finding) {
 	}
 	keys, err := kms.List(n.catalog.View())
 	if err != nil {
-		return []admin.Finding{admin.Found(admin.Degraded, "keys-unreadable", err).Advise("do.same-key")}
+		return []admin.Finding{health.Found(admin.Degraded, "keys-unreadable", err).Advise("do.same-key")}
 	}
 	for _, k := range keys {
 		switch {
 		case !k.Destroyed.IsZero() && now.Sub(k.Destroyed) < destroyedFor:
-			all = append(all, admin.Found(admin.Healthy, "key-destroyed", k.Name, k.Destroyed).About(k.Name))
+			all = append(all, health.Found(admin.Healthy, "key-destroyed", k.Name, k.Destroyed).About(k.Name))
 		case k.Destroyed.IsZero() && k.Disabled:
-			all = append(all, admin.Found(admin.Healthy, "key-disabled", k.Name).About(k.Name))
+			all = append(all, health.Found(admin.Healthy, "key-disabled", k.Name).About(k.Name))
 		}
 	}
 	return all

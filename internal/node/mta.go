@@ -18,12 +18,14 @@ import (
 	"grange/internal/mail/mta/resolver"
 	"grange/internal/mail/mta/scan"
 	"grange/internal/node/config"
+	"grange/internal/ops/health"
 )
 
 // openMTA makes what knows the mail addresses and moves mail. It costs nothing until it is started.
 func (n *node) openMTA(context.Context) error {
 	o := mta.Options{
-		Store: n.store, Catalog: n.catalog, People: n.people, Mailboxes: n.mailboxes, Spool: n.spool, Now: n.clocks.NowOrLocal,
+		Store: n.store, Catalog: n.catalog, People: n.people, Mailboxes: n.mailboxes, Spool: n.spool,
+		Now:    n.clocks.NowOrLocal,
 		Logger: n.log, Node: n.dir.Node.String(), Host: n.c.MailHost, MessageBytes: int64(n.c.MailMessageSize),
 		Network: outbound.Network{
 			DNS: resolver.Resolver{Server: n.c.MailResolver}, Private: config.Networks(n.c.MailPrivateTargets),
@@ -110,14 +112,14 @@ func (n *node) mailFindings(now time.Time) (all []admin.Finding) {
 		limits, _ := mta.AllLimits(n.catalog.View()) // a catalog that cannot be read has its own finding
 		for _, l := range limits {
 			if name := n.mta.Called(mta.Owner{Person: l.Person}); l.Stopped {
-				all = append(all, admin.Found(admin.Healthy, "mail-stopped", name).About(name).Advise("do.mail-resume", name))
+				all = append(all, health.Found(admin.Healthy, "mail-stopped", name).About(name).Advise("do.mail-resume", name))
 			}
 		}
 	}
 	problems, onDuty := n.mta.Problems()
 	// Right after a start no node is on duty yet, so the leader reports this too.
 	if entries := n.mta.CountSetAside(); entries > 0 && (onDuty || n.leads(id.SystemGroup)) {
-		all = append(all, admin.Found(admin.Healthy, "mail-set-aside", entries).Advise("do.mail-retry"))
+		all = append(all, health.Found(admin.Healthy, "mail-set-aside", entries).Advise("do.mail-retry"))
 	}
 	told := map[string]bool{}
 	for _, c := range problems {
@@ -125,14 +127,14 @@ func (n *node) mailFindings(now time.Time) (all []admin.Finding) {
 			continue
 		}
 		told[c.Subject] = true
-		found := admin.Found(admin.Healthy, "mail-setup", c.Subject, c.What, c.Text).About(c.Subject)
+		found := health.Found(admin.Healthy, "mail-setup", c.Subject, c.What, c.Text).About(c.Subject)
 		if c.Owner.Person == "" { // only she can mend her own domain
 			found = found.Advise("do.mail-check")
 		}
 		all = append(all, found)
 	}
 	if entries, oldest := n.mta.Backlog(); onDuty && entries >= backlogEntries && now.Sub(oldest) > backlogAge {
-		all = append(all, admin.Found(admin.Healthy, "mail-backlog", entries, now.Sub(oldest)).Advise("do.mail-queue"))
+		all = append(all, health.Found(admin.Healthy, "mail-backlog", entries, now.Sub(oldest)).Advise("do.mail-queue"))
 	}
 	return all
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"grange/internal/admin"
+	"grange/internal/ops/health"
 )
 
 func TestPeopleCallNodesByTheirNames(t *testing.T) {
@@ -31,7 +32,7 @@ func TestPeopleCallNodesByTheirNames(t *testing.T) {
 	short := func(m *member) string {
 		s, err := m.api.Status(t.Context())
 		must(t, err)
-		return admin.ShortID(s.Node)
+		return health.ShortID(s.Node)
 	}
 	if n, err := a.api.Rename(t.Context(), "ada-2", "bob"); err != nil || n.Name != "bob" {
 		t.Fatalf("got %+v, %v", n, err)

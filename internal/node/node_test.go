@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/netx/s3sign"
 	"grange/internal/node/config"
 	"grange/internal/node/datadir"
@@ -129,13 +130,13 @@ func (r *running) send(t *testing.T, method, link string, body io.Reader, size i
 	return resp.StatusCode, string(raw)
 }
 
-func (r *running) client(t *testing.T, l *config.Loaded) *admin.Client {
+func (r *running) client(t *testing.T, l *config.Loaded) *adminclient.Client {
 	t.Helper()
 	token, err := datadir.ReadToken(l)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return admin.NewClient(r.Admin, token)
+	return adminclient.New(r.Admin, token)
 }
 
 func TestANodeServesAndStopsAndComesBackTheSame(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminserver"
 	"grange/internal/lib/id"
 	"grange/internal/raft/transport"
 	"grange/internal/s3"
@@ -104,7 +105,7 @@ func (n *node) listCertificates(ctx context.Context) (all []admin.Certificate, e
 }
 
 // bucketSettings have a small S3 server of their own, so that operators get through while clients fill the other one.
-func (n *node) bucketSettings() admin.BucketSettings {
+func (n *node) bucketSettings() adminserver.BucketSettings {
 	return s3.Settings{
 		Server:  s3.New(s3.Options{Begin: s3.On(n.store), Region: n.c.Region, Logger: n.log, DocumentMemory: 8 << 20}),
 		Refused: func(reason string) error { return &admin.Error{Code: admin.Invalid, Message: reason} },

@@ -8,6 +8,7 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/lib/panics"
+	"grange/internal/ops/health"
 )
 
 // panicShownFor is how long the status mentions a recovered panic.
@@ -35,7 +36,7 @@ func (n *node) panicFindings(now time.Time) []admin.Finding {
 	if p == nil || now.Sub(p.at) > panicShownFor {
 		return nil
 	}
-	return []admin.Finding{admin.Found(admin.Healthy, "panic", p.task).Advise("do.report-bug")}
+	return []admin.Finding{health.Found(admin.Healthy, "panic", p.task).Advise("do.report-bug")}
 }
 
 // restartAfterPanic wraps a loop that runs until ctx ends, so that it starts again a while after a panic.

@@ -194,7 +194,7 @@ func TestNodeSurvivesAPanicInEachFrontendAndWorker(t *testing.T) {
 		service, within string
 		probe           frontendProbe
 	}{
-		{"admin", "admin.", httpProbe("GET", "localhost", "/v1/people", "", "Authorization", "Bearer "+token)},
+		{"admin", "admin/adminserver.", httpProbe("GET", "localhost", "/v1/people", "", "Authorization", "Bearer "+token)},
 		{"s3", "s3.", httpProbe("GET", "localhost", "/first/cat", "")},
 		{"s3", "s3/sts.", signedProbe("sts", "POST", "/", "Action=GetCallerIdentity&Version=2011-06-15")},
 		{"k2v", "s3/k2v.", signedProbe("k2v", "GET", "/first/a?sort_key=b", "")},

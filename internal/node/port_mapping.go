@@ -13,6 +13,7 @@ import (
 	"grange/internal/cluster/reach"
 	"grange/internal/netx/portmap"
 	"grange/internal/node/config"
+	"grange/internal/ops/health"
 )
 
 // mappedServices may be opened at a router. The others take passwords in plain HTTP, or are for the local network.
@@ -87,15 +88,15 @@ func (n *node) portMappingFindings(time.Time) []admin.Finding {
 	var f admin.Finding
 	switch {
 	case status.Err != nil:
-		f = admin.Found(admin.Healthy, "port-mapping.no-router", status.Err).Advise("do.enable-port-mapping")
+		f = health.Found(admin.Healthy, "port-mapping.no-router", status.Err).Advise("do.enable-port-mapping")
 	case status.External.IsValid() && !reach.Public(status.External):
-		f = admin.Found(admin.Healthy, "port-mapping.second-nat").Advise("do.second-nat")
+		f = health.Found(admin.Healthy, "port-mapping.second-nat").Advise("do.second-nat")
 	case len(refused) > 0:
 		var ports []string
 		for _, p := range refused {
 			ports = append(ports, p.Port.String())
 		}
-		f = admin.Found(admin.Healthy, "port-mapping.refused", strings.Join(ports, ", "), refused[0].Err).
+		f = health.Found(admin.Healthy, "port-mapping.refused", strings.Join(ports, ", "), refused[0].Err).
 			Advise("do.forward-by-hand")
 	default:
 		return nil

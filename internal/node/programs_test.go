@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminserver"
 	"grange/internal/lib/id"
 	"grange/internal/netx/route"
 	"grange/internal/raft/transport"
@@ -374,7 +375,7 @@ func TestEveryNodeTellsHowProgramsAre(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
 		w.nodes[n].ask(ctx, r)
-		if findings := admin.RouteFindings(r); len(findings) > 0 {
+		if findings := adminserver.RouteFindings(r); len(findings) > 0 {
 			return findings[0].Text
 		}
 		b := r[0].Backends

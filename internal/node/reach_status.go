@@ -16,6 +16,7 @@ import (
 	"grange/internal/cluster/reach"
 	"grange/internal/mail/mta"
 	"grange/internal/node/config"
+	"grange/internal/ops/health"
 )
 
 // The services that a kind of name needs. The mail host needs HTTPS too: MTA-STS and the autoconfiguration of mail
@@ -144,16 +145,16 @@ func (r *reachability) findings(time.Time) (all []admin.Finding) {
 		switch {
 		case ports == "":
 		case !a.Confirmed && a.Source != reach.FromSetting: // a site behind CGNAT can do nothing about it
-			all = append(all, admin.Found(admin.Healthy, "address-closed", ip, ports).About(ip))
+			all = append(all, health.Found(admin.Healthy, "address-closed", ip, ports).About(ip))
 		case a.IP.Is6():
-			all = append(all, admin.Found(admin.Healthy, "port-closed", ports, ip).About(ip).Advise("do.open-ports", ports))
+			all = append(all, health.Found(admin.Healthy, "port-closed", ports, ip).About(ip).Advise("do.open-ports", ports))
 		default:
-			all = append(all, admin.Found(admin.Healthy, "port-closed", ports, ip).About(ip).Advise("do.forward-ports", ports))
+			all = append(all, health.Found(admin.Healthy, "port-closed", ports, ip).About(ip).Advise("do.forward-ports", ports))
 		}
 	}
 	servesDNS := slices.ContainsFunc(r.offers(), func(o reach.Offer) bool { return o.Service == "dns" })
 	if servesDNS && s.Node(r.n.dir.Node).State == reach.Serving && len(s.Known()) == 0 {
-		all = append(all, admin.Found(admin.Healthy, "no-public-address").Advise("do.set-public-address"))
+		all = append(all, health.Found(admin.Healthy, "no-public-address").Advise("do.set-public-address"))
 	}
 	return all
 }

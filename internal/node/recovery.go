@@ -10,9 +10,10 @@ import (
 	"grange/internal/admin"
 	"grange/internal/cluster/membership"
 	"grange/internal/cluster/recovery"
+	"grange/internal/ops/health"
 )
 
-// Recovery implements admin.Cluster: what is left, and what a recovery would do.
+// Recovery implements adminserver.Cluster: what is left, and what a recovery would do.
 func (c clusterAPI) Recovery(ctx context.Context) (admin.Recovery, error) {
 	_, _, view, err := c.planRecovery(ctx)
 	return view, err
@@ -51,7 +52,7 @@ func (c clusterAPI) planRecovery(
 	return plan, survivors, view, nil
 }
 
-// Recover implements admin.Cluster.
+// Recover implements adminserver.Cluster.
 func (c clusterAPI) Recover(ctx context.Context, lost []string) (admin.Recovery, error) {
 	plan, survivors, view, err := c.planRecovery(ctx)
 	if err != nil {
@@ -71,7 +72,7 @@ func (c clusterAPI) Recover(ctx context.Context, lost []string) (admin.Recovery,
 	for _, n := range view.Lost {
 		if !slices.Contains(named, n.Node) {
 			return view, &admin.Error{Code: admin.InUse, Message: fmt.Sprintf(
-				"node %s is away, too, and was not named: look again at \"grange recover\"", admin.Called(n.Name, n.Node))}
+				"node %s is away, too, and was not named: look again at \"grange recover\"", health.Called(n.Name, n.Node))}
 		}
 	}
 	if len(view.Lost) == 0 || len(view.Lost) != len(lost) {
@@ -104,7 +105,7 @@ func (n *node) restartSoon() {
 	})
 }
 
-// ReadStale implements admin.Cluster.
+// ReadStale implements adminserver.Cluster.
 func (c clusterAPI) ReadStale(_ context.Context, on bool) error {
 	c.n.quorum.SetAllReads(on)
 	return nil

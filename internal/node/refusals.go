@@ -9,6 +9,7 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/lib/id"
+	"grange/internal/ops/health"
 	tlsnet "grange/internal/raft/transport/tls"
 )
 
@@ -61,7 +62,7 @@ func (r *refusals) findings(now time.Time) (all []admin.Finding) {
 	defer r.mu.Unlock()
 	for n, known := range r.mu.of {
 		if !known.twin.IsZero() && now.Sub(known.twin) < twinSeen {
-			all = append(all, admin.Found(admin.Critical, "node-twice", n.Short()).About(n.String()).Advise("do.stop-copy"))
+			all = append(all, health.Found(admin.Critical, "node-twice", n.Short()).About(n.String()).Advise("do.stop-copy"))
 		}
 	}
 	slices.SortFunc(all, func(a, b admin.Finding) int { return strings.Compare(a.Text, b.Text) })

@@ -18,7 +18,7 @@ import (
 	"grange/internal/store"
 )
 
-// ReplaceStore implements admin.Configuration.
+// ReplaceStore implements adminserver.Configuration.
 func (c configAPI) ReplaceStore(ctx context.Context) error {
 	n := c.n
 	next, err := n.o.Loaded.Reload(&config.ClusterCopy{})

@@ -17,6 +17,7 @@ import (
 	"grange/internal/lib/phrase"
 	"grange/internal/lib/worker"
 	"grange/internal/node/datadir"
+	"grange/internal/ops/health"
 	"grange/internal/store"
 	"grange/internal/store/db"
 )
@@ -190,7 +191,7 @@ func (n *node) addEncryptionStatus(s *admin.Status, members memberSettings) {
 	s.Findings = append(s.Findings, members.keyFindings()...)
 	s.Warnings = append(s.Warnings, members.warnings()...)
 	if n.ring == nil {
-		s.Warnings = append(s.Warnings, admin.Found(admin.Healthy, "not-encrypted").Advise("do.set-key-file"))
+		s.Warnings = append(s.Warnings, health.Found(admin.Healthy, "not-encrypted").Advise("do.set-key-file"))
 		return
 	}
 	keys := datadir.KeyIDs(n.ring)
@@ -213,7 +214,7 @@ func (n *node) addEncryptionStatus(s *admin.Status, members memberSettings) {
 			count += some
 		}
 		missing := strings.Join(slices.Sorted(maps.Keys(last.Unopened)), ", ")
-		s.Findings = append(s.Findings, admin.Found(admin.Critical, "data-unreadable", count, missing).
+		s.Findings = append(s.Findings, health.Found(admin.Critical, "data-unreadable", count, missing).
 			Advise("do.add-old-key"))
 		return
 	case slices.ContainsFunc(s.Findings, isAboutFirstKey): // "the other lines" would hold the key that is in use
@@ -224,8 +225,8 @@ func (n *node) addEncryptionStatus(s *admin.Status, members memberSettings) {
 	switch {
 	case len(keys) == 1:
 	case s.Encryption.OtherKeysUnused:
-		s.Warnings = append(s.Warnings, admin.Found(admin.Healthy, "keys-unused").Advise("do.drop-keys"))
+		s.Warnings = append(s.Warnings, health.Found(admin.Healthy, "keys-unused").Advise("do.drop-keys"))
 	default:
-		s.Warnings = append(s.Warnings, admin.Found(admin.Healthy, "keys-in-use", keep))
+		s.Warnings = append(s.Warnings, health.Found(admin.Healthy, "keys-in-use", keep))
 	}
 }

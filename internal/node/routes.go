@@ -14,10 +14,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminserver"
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/membership"
 	"grange/internal/netx/route"
 	"grange/internal/node/config"
+	"grange/internal/ops/health"
 	"grange/internal/web/proxy"
 )
 
@@ -117,7 +119,7 @@ func (n *node) routeOf(host string) *route.Route {
 	if r == nil {
 		return nil
 	}
-	if _, err := n.catalog.View().Setting(admin.SiteDomains + names[0]); !errors.Is(err, catalog.ErrNotFound) {
+	if _, err := n.catalog.View().Setting(adminserver.SiteDomains + names[0]); !errors.Is(err, catalog.ErrNotFound) {
 		return nil // a site has the name
 	}
 	return r
@@ -138,12 +140,12 @@ func (n *node) ownHost(host string) bool {
 
 // routeFindings tell which routes lead to nobody, in whichever zone.
 func (n *node) routeFindings(ctx context.Context) []admin.Finding {
-	all, err := admin.ReadRoutes(n.catalog.View())
+	all, err := adminserver.ReadRoutes(n.catalog.View())
 	if err != nil {
-		return []admin.Finding{admin.Found(admin.Degraded, "routes-unreadable", err)}
+		return []admin.Finding{health.Found(admin.Degraded, "routes-unreadable", err)}
 	}
 	n.routes.ask(ctx, all)
-	return admin.RouteFindings(all)
+	return adminserver.RouteFindings(all)
 }
 
 // askPrograms is for the admin API, which may have changed a route just now.

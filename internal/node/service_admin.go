@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"sync/atomic"
 
-	"grange/internal/admin"
+	"grange/internal/admin/adminserver"
 	"grange/internal/cluster/catalog"
 )
 
@@ -20,7 +20,7 @@ func (n *node) adminService() service {
 		name: "admin", address: n.c.AdminListen, scheme: "http", operators: true,
 		connections: n.budget.adminClients, strangers: n.budget.strangers / 2,
 		start: func(f *frontend) server {
-			n.adminAPI.now.Store(new(admin.Starting(func() error { why, _ := n.ready(); return why })))
+			n.adminAPI.now.Store(new(adminserver.Starting(func() error { why, _ := n.ready(); return why })))
 			return newHTTPServer(f, &n.adminAPI)
 		},
 	}
@@ -29,7 +29,7 @@ func (n *node) adminService() service {
 // openAdminAPI lets the whole admin API answer, once all parts are there.
 func (n *node) openAdminAPI() {
 	n.metrics.registry.MustRegister(collector{n})
-	n.adminAPI.now.Store(new(http.Handler(admin.New(admin.Options{
+	n.adminAPI.now.Store(new(http.Handler(adminserver.New(adminserver.Options{
 		Catalog: n.catalog, Store: n.store, Workers: n.workers, Cluster: clusterAPI{n}, Backups: n.backups, Status: n.status,
 		People: n.people, LoginClients: n.people, PeopleURL: n.consoleURL, Alerts: n.alerts, Mail: n.mta,
 		Sites: n.sites, Objects: n.store, SiteURL: n.siteURL, DNSNames: n.dnsNames, DNSServices: n.dnsServices,

@@ -3,12 +3,13 @@ package node
 import (
 	"grange/internal/admin"
 	"grange/internal/node/config"
+	"grange/internal/ops/health"
 )
 
 // serviceStatus lists the services that are set up, as far as this node's settings and its replica of the catalog tell.
 func (n *node) serviceStatus(s *admin.Status) []admin.ServiceStatus {
 	atProviders, _ := n.providers.List() // an error has a finding of its own
-	return admin.NewServices(map[admin.ServiceName]bool{
+	return health.NewServices(map[admin.ServiceName]bool{
 		admin.StorageService:      true,
 		admin.ListenerService:     true,
 		admin.ReachabilityService: s.Whole != nil && s.Public.HasAddresses(),

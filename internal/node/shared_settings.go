@@ -13,6 +13,7 @@ import (
 	"grange/internal/cluster/membership"
 	"grange/internal/node/config"
 	"grange/internal/node/datadir"
+	"grange/internal/ops/health"
 )
 
 // sharedSettings are this node's settings that must agree with those of the others.
@@ -88,7 +89,7 @@ func (m memberSettings) keyFindings() (all []admin.Finding) {
 	nodes := m.answered()
 	for _, node := range nodes {
 		if i := slices.IndexFunc(nodes, func(other string) bool { return !m[node].CanRead(m[other]) }); i >= 0 {
-			f := admin.Found(admin.Degraded, "key-missing", m[nodes[i]].WriteKey(), admin.ShortID(nodes[i]))
+			f := health.Found(admin.Degraded, "key-missing", m[nodes[i]].WriteKey(), health.ShortID(nodes[i]))
 			f.Node = node
 			all = append(all, f.Advise("do.same-key"))
 		}
@@ -103,9 +104,9 @@ func (m memberSettings) warnings() (all []admin.Finding) {
 		for _, other := range nodes[i+1:] {
 			for _, name := range m[node].Differences(m[other]) {
 				if !seen[name] {
-					all = append(all, admin.Found(admin.Healthy, "setting-differs", name,
-						strconv.Quote(m[node].Values[name]), admin.ShortID(node),
-						strconv.Quote(m[other].Values[name]), admin.ShortID(other)).About(name).Advise("do.same-setting"))
+					all = append(all, health.Found(admin.Healthy, "setting-differs", name,
+						strconv.Quote(m[node].Values[name]), health.ShortID(node),
+						strconv.Quote(m[other].Values[name]), health.ShortID(other)).About(name).Advise("do.same-setting"))
 				}
 				seen[name] = true
 			}
@@ -118,7 +119,7 @@ func (m memberSettings) warnings() (all []admin.Finding) {
 func shortIDs(nodes []string) string {
 	short := make([]string, len(nodes))
 	for i, node := range nodes {
-		short[i] = admin.ShortID(node)
+		short[i] = health.ShortID(node)
 	}
 	return strings.Join(short, ", ")
 }

@@ -8,6 +8,7 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/lib/phrase"
+	"grange/internal/ops/health"
 )
 
 // space is how full this node is with content.
@@ -30,7 +31,7 @@ func (n *node) placeFindings(time.Time) []admin.Finding {
 	if !isMuch(given, disks) && (given >= capacityLeast || capacityDoubt(given, disks) == "") {
 		return nil
 	}
-	return []admin.Finding{admin.Found(admin.Degraded, "capacity-odd", phrase.Bytes(given), phrase.Bytes(disks)).
+	return []admin.Finding{health.Found(admin.Degraded, "capacity-odd", phrase.Bytes(given), phrase.Bytes(disks)).
 		Advise("do.correct-capacity", n.dir.Node.Short())}
 }
 
@@ -75,7 +76,7 @@ func layoutFindings(l admin.Layout) (all []admin.Finding) {
 	inUse := l.Usable * int64(l.Copies)
 	why := phrase.New("smallest-zone", smallest, phrase.Bytes(zones[smallest]), l.Copies)
 	if l.Copies > 1 && inUse < offered/2 {
-		f := admin.Found(admin.Healthy, "capacity-unused", phrase.Bytes(inUse), phrase.Bytes(offered), why)
+		f := health.Found(admin.Healthy, "capacity-unused", phrase.Bytes(inUse), phrase.Bytes(offered), why)
 		if inUse < offered/20 { // nobody means that
 			f = f.Advise("do.look-at-capacity")
 			f.State = admin.Degraded
@@ -86,10 +87,10 @@ func layoutFindings(l admin.Layout) (all []admin.Finding) {
 		switch who := phrase.New("node.zone", n.ID.Short(), n.Zone); {
 		case n.Capacity == 0 || n.Partitions > 0:
 		case n.Capacity < l.PartitionBytes:
-			all = append(all, admin.Found(admin.Healthy, "node-unused.small", who, phrase.Bytes(n.Capacity),
+			all = append(all, health.Found(admin.Healthy, "node-unused.small", who, phrase.Bytes(n.Capacity),
 				phrase.Bytes(l.PartitionBytes)).About(n.ID.String()))
 		default:
-			all = append(all, admin.Found(admin.Healthy, "node-unused.zones", who, why).About(n.ID.String()))
+			all = append(all, health.Found(admin.Healthy, "node-unused.zones", who, why).About(n.ID.String()))
 		}
 	}
 	return all

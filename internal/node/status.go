@@ -9,6 +9,7 @@ import (
 	"grange/internal/admin"
 	"grange/internal/lib/phrase"
 	"grange/internal/lib/worker"
+	"grange/internal/ops/health"
 )
 
 // status gathers what GET /v1/status tells.
@@ -42,7 +43,7 @@ func (n *node) status(ctx context.Context) admin.Status {
 		s.Spaces = []admin.NodeSpace{own}
 	}
 	if served, written := n.ready(); served == nil && written != nil {
-		s.Findings = append(s.Findings, admin.Found(admin.Critical, "writes-refused", written).Advise("do.make-room"))
+		s.Findings = append(s.Findings, health.Found(admin.Critical, "writes-refused", written).Advise("do.make-room"))
 	}
 	if u, err := (clusterAPI{n}).Upgrade(ctx); err == nil && u.UnderWay() {
 		s.Upgrade = &u
@@ -65,7 +66,7 @@ func (n *node) status(ctx context.Context) admin.Status {
 		s.Findings = append(s.Findings, n.certificateFindings(time.Now())...)
 	}
 	for _, f := range s.Events.Failing {
-		s.Findings = append(s.Findings, admin.Found(admin.Degraded, "webhook-fails", f.Name, f.Error).About(f.Name).
+		s.Findings = append(s.Findings, health.Found(admin.Degraded, "webhook-fails", f.Name, f.Error).About(f.Name).
 			Advise("do.repair-webhook"))
 	}
 	s.Services = n.serviceStatus(&s)
@@ -78,7 +79,7 @@ func (n *node) lostHere() []admin.Finding {
 	if missing.Blocks == 0 {
 		return nil
 	}
-	return []admin.Finding{admin.Found(admin.Critical, "blocks-lost.alone", missing.Blocks, phrase.Bytes(missing.Bytes)).
+	return []admin.Finding{health.Found(admin.Critical, "blocks-lost.alone", missing.Blocks, phrase.Bytes(missing.Bytes)).
 		Advise("do.bring-disk")}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/node/config"
+	"grange/internal/ops/health"
 )
 
 // listenerFailure is a service that the node runs without.
@@ -45,7 +46,7 @@ func (n *node) skipListener(ctx context.Context, s service, err error) bool {
 
 func (n *node) listenerFindings(time.Time) (all []admin.Finding) {
 	for _, f := range n.listenerFailures {
-		all = append(all, admin.Found(admin.Degraded, "listener-failed", f.setting, f.address, innermost(f.err)).
+		all = append(all, health.Found(admin.Degraded, "listener-failed", f.setting, f.address, innermost(f.err)).
 			About(f.setting).Advise("do.free-port", f.setting))
 	}
 	return all

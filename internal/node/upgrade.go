@@ -27,7 +27,7 @@ func (n *node) keepFormat(s *membership.State) {
 	}
 }
 
-// Upgrade implements admin.Cluster. It answers from memory, so that it works while the cluster cannot decide.
+// Upgrade implements adminserver.Cluster. It answers from memory, so that it works while the cluster cannot decide.
 func (c clusterAPI) Upgrade(ctx context.Context) (admin.Upgrade, error) {
 	s := c.n.members.State()
 	nodes, err := c.Nodes(ctx)
@@ -57,7 +57,7 @@ func (c clusterAPI) Upgrade(ctx context.Context) (admin.Upgrade, error) {
 	return out, nil
 }
 
-// FinishUpgrade implements admin.Cluster.
+// FinishUpgrade implements adminserver.Cluster.
 func (c clusterAPI) FinishUpgrade(ctx context.Context, o admin.FinishUpgradeOptions) (admin.Upgrade, error) {
 	if _, err := c.decided(ctx); err != nil {
 		return admin.Upgrade{}, err

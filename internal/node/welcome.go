@@ -15,6 +15,7 @@ import (
 	"grange/internal/cluster/layout"
 	"grange/internal/cluster/membership"
 	"grange/internal/lib/id"
+	"grange/internal/ops/health"
 	"grange/internal/raft/transport"
 	tlsnet "grange/internal/raft/transport/tls"
 	"grange/internal/store/access"
@@ -78,7 +79,7 @@ func findWaiting(s *membership.State, name string) (found membership.Waiting, ok
 	return found, ok
 }
 
-// Waiting implements admin.Cluster.
+// Waiting implements adminserver.Cluster.
 func (c clusterAPI) Waiting(context.Context) (list []admin.WaitingNode, err error) {
 	for _, w := range c.n.members.State().Waiting {
 		list = append(list, toWaiting(w))
@@ -86,7 +87,7 @@ func (c clusterAPI) Waiting(context.Context) (list []admin.WaitingNode, err erro
 	return list, nil
 }
 
-// Accept implements admin.Cluster.
+// Accept implements adminserver.Cluster.
 func (c clusterAPI) Accept(ctx context.Context, name string) (admin.WaitingNode, error) {
 	s, err := c.decided(ctx)
 	if err != nil {
@@ -116,7 +117,7 @@ func (n *node) welcomeHandlers() map[string]transport.Handler {
 // heardTimeout is how long the others may take to say that they know of a block.
 const heardTimeout = 5 * time.Second
 
-// Block implements admin.Cluster. When it returns, no node listens to the blocked one any more but those that it names.
+// Block implements adminserver.Cluster. When it returns, no node listens to the blocked one any more but those that it names.
 func (c clusterAPI) Block(ctx context.Context, name string) (admin.Blocked, error) {
 	s, err := c.decided(ctx)
 	if err != nil {
@@ -186,7 +187,7 @@ func (c clusterAPI) untold(ctx context.Context, s *membership.State, blocked id.
 			if _, err := c.n.rpc.Call(ctx, n.ID, methodHeard, nil); err != nil {
 				mu.Lock()
 				defer mu.Unlock()
-				names = append(names, admin.Called(n.Name, n.ID.String()))
+				names = append(names, health.Called(n.Name, n.ID.String()))
 			}
 		})
 	}
@@ -197,7 +198,7 @@ func (c clusterAPI) untold(ctx context.Context, s *membership.State, blocked id.
 // waitingFindings tell of the machines that somebody has to accept or to refuse.
 func (n *node) waitingFindings(now time.Time) (all []admin.Finding) {
 	for _, w := range n.members.State().Waiting {
-		all = append(all, admin.Found(admin.Healthy, "node-waits", now.Sub(w.Since), strconv.Quote(w.Name),
+		all = append(all, health.Found(admin.Healthy, "node-waits", now.Sub(w.Since), strconv.Quote(w.Name),
 			strconv.Quote(w.Role.Zone)).About(w.Node.String()).Advise("do.accept", w.Node.Short()))
 	}
 	return all

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/admin/adminserver"
 	"grange/internal/lib/worker"
 )
 
@@ -17,7 +18,7 @@ type workers struct {
 	done   chan error // of Run
 }
 
-var _ admin.Workers = (*workers)(nil)
+var _ adminserver.Workers = (*workers)(nil)
 
 func (n *node) startWorkers(context.Context) error {
 	tasks, err := n.tasks()

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/ops/timeseries"
 )
 
@@ -67,7 +67,7 @@ func TestAnOperatorReplacesADeadMachineInABrowser(t *testing.T) {
 	c.must(c.start(basement))
 	token, err := os.ReadFile(filepath.Join(basement.dir, "admin-token"))
 	c.must(err)
-	h, err := admin.NewClient("http://"+basement.host+":13903", strings.TrimSpace(string(token))).
+	h, err := adminclient.New("http://"+basement.host+":13903", strings.TrimSpace(string(token))).
 		History(t.Context(), timeseries.Day, basement.name)
 	if !slices.ContainsFunc(h.Points, func(p timeseries.Point) bool { return p.RequestsPerSecond > 0 }) {
 		t.Errorf("the graphs have forgotten the requests from before the restart (%v)", err)

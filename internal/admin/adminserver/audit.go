@@ -1,0 +1,58 @@
+package adminserver
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"net/http"
+
+	"grange/internal/admin"
+	"grange/internal/identity/audit"
+	"grange/internal/ops/health"
+)
+
+// runAudited calls the handler of a permitted request. If a signed-in person made the request, and it succeeds, the
+// operation's audit action is written to the audit log.
+func (s *Server) runAudited(rt route, r *http.Request) (any, error) {
+	if rt.Audit == "" || admin.CallerOf(r.Context()) == nil {
+		return rt.handle(r)
+	}
+	// Resolve the node's name first: a removed node has none.
+	node := s.nodeName(cmp.Or(r.PathValue("node"), r.URL.Query().Get("node")))
+	answer, err := rt.handle(r)
+	if err != nil {
+		return nil, err
+	}
+	entry := audit.Entry{
+		Action: rt.Audit,
+		Name:   cmp.Or(node, r.PathValue("bucket"), r.PathValue("host"), r.PathValue("target")),
+		Detail: cmp.Or(r.PathValue("setting"), r.PathValue("worker")),
+	}
+	switch result := answer.(type) {
+	case admin.Bucket:
+		entry.Name = result.Name
+	case admin.AlertTarget:
+		entry.Name = result.Name
+	case admin.Route:
+		entry.Name = result.Host
+	case admin.WaitingNode:
+		entry.Name = health.Called(result.Name, result.ID)
+		entry.Detail = result.ID
+	case admin.NodeInfo:
+		entry.Detail = result.Name
+	}
+	s.writeAudit(r, entry)
+	return answer, nil
+}
+
+// writeAudit records a change that has been made, even if the client has disconnected. A failure is logged, and the
+// change stays.
+func (s *Server) writeAudit(r *http.Request, entry audit.Entry) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), requestTimeout)
+	defer cancel()
+	by := operator(r)
+	if err := s.o.People.AuditLog().Record(ctx, by, entry); err != nil {
+		s.log.LogAttrs(ctx, slog.LevelError, "a change is missing in the journal", slog.String("by", by.Name),
+			slog.String("action", string(entry.Action)), slog.String("name", entry.Name), slog.Any("error", err))
+	}
+}

@@ -1,0 +1,258 @@
+package adminserver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"grange/internal/admin"
+	"grange/internal/cluster/catalog"
+	"grange/internal/identity/people"
+	"grange/internal/lib/format"
+	programs "grange/internal/netx/route"
+	"grange/internal/ops/health"
+	"grange/internal/web/hostname"
+)
+
+// SiteDomains begins the names of settings by which sites have their domains.
+const SiteDomains = "domain/"
+
+func toRoute(r *programs.Route) admin.Route {
+	out := admin.Route{Host: r.Host, Health: r.Health, AnyCertificate: r.AnyCertificate, Login: r.Login}
+	for _, b := range r.Backends {
+		out.Backends = append(out.Backends, admin.Program{URL: b.URL, Zone: b.Zone, State: admin.ProgramUnknown})
+	}
+	return out
+}
+
+// ReadRoutes lists the routes of the catalog. Nobody has asked how their programs are.
+func ReadRoutes(v catalog.View) ([]admin.Route, error) {
+	all := []admin.Route{}
+	err := v.EachSetting(programs.Settings, func(s catalog.Setting) error {
+		r, err := programs.Decode(s.Name, s.Value)
+		if err != nil {
+			return err
+		}
+		all = append(all, toRoute(r))
+		return nil
+	})
+	return all, err
+}
+
+func (s *Server) listRoutes(r *http.Request) (admin.RouteList, error) {
+	v, err := s.o.Catalog.Read(r.Context())
+	if err != nil {
+		return admin.RouteList{}, err
+	}
+	all, err := ReadRoutes(v)
+	if err != nil {
+		return admin.RouteList{}, err
+	}
+	s.o.AskPrograms(r.Context(), all)
+	return admin.RouteList{Routes: all}, nil
+}
+
+// findRoute looks up the route that a request names.
+func (s *Server) findRoute(r *http.Request) (v catalog.View, found *programs.Route, revision uint64, err error) {
+	host, err := programs.ParseHost(r.PathValue("host"))
+	if err != nil {
+		return v, nil, 0, badRoute(err)
+	}
+	if v, err = s.o.Catalog.Read(r.Context()); err != nil {
+		return v, nil, 0, err
+	}
+	setting, err := v.Setting(programs.Setting(host))
+	if errors.Is(err, catalog.ErrNotFound) {
+		return v, nil, 0, &admin.Error{Code: admin.NotFound, Message: "there is no route for " + host}
+	}
+	if err != nil {
+		return v, nil, 0, err
+	}
+	found, err = programs.Decode(setting.Name, setting.Value)
+	return v, found, setting.Revision, err
+}
+
+func (s *Server) getRoute(r *http.Request) (admin.Route, error) {
+	_, found, _, err := s.findRoute(r)
+	if err != nil {
+		return admin.Route{}, err
+	}
+	one := []admin.Route{toRoute(found)}
+	s.o.AskPrograms(r.Context(), one)
+	return one[0], nil
+}
+
+func (s *Server) addRoute(r *http.Request, n admin.NewRoute) (admin.Route, error) {
+	host, err := programs.ParseHost(n.Host)
+	if err != nil {
+		return admin.Route{}, badRoute(err)
+	}
+	if s.o.OwnHost(host) {
+		return admin.Route{}, &admin.Error{
+			Code: admin.Exists, Message: host + " is a name of this cluster itself: choose another one",
+		}
+	}
+	v, err := s.o.Catalog.Read(r.Context())
+	if err != nil {
+		return admin.Route{}, err
+	}
+	claim := hostname.Claim{Holder: hostname.Holder{Name: host, Use: hostname.Route}, Privileged: true}
+	_, err = s.o.Hostnames.Check(v, claim)
+	if taken, ok := errors.AsType[*hostname.TakenError](err); ok {
+		return admin.Route{}, &admin.Error{
+			Code: admin.Exists, Message: taken.Error() + ": free it first, or choose another name",
+		}
+	}
+	if err != nil {
+		return admin.Route{}, err
+	}
+	answer, err := s.storeRoute(r.Context(), v, &programs.Route{Host: host}, n.RouteChange, 0)
+	if errors.Is(err, catalog.ErrConflict) {
+		return admin.Route{}, &admin.Error{
+			Code: admin.Exists, Message: "there is a route for " + host + " already: change that one",
+		}
+	}
+	return answer, err
+}
+
+func (s *Server) changeRoute(r *http.Request, ch admin.RouteChange) (admin.Route, error) {
+	v, found, revision, err := s.findRoute(r)
+	if err != nil {
+		return admin.Route{}, err
+	}
+	return s.storeRoute(r.Context(), v, found, ch, revision)
+}
+
+// storeRoute changes a route that is at a revision.
+func (s *Server) storeRoute(
+	ctx context.Context, v catalog.View, to *programs.Route, ch admin.RouteChange, revision uint64,
+) (admin.Route, error) {
+	if ch.Backends != nil {
+		to.Backends = nil
+		zones, err := zonesIn(v)
+		if err != nil {
+			return admin.Route{}, err
+		}
+		for _, n := range ch.Backends {
+			b, err := toBackend(n, zones)
+			if err != nil {
+				return admin.Route{}, err
+			}
+			to.Backends = append(to.Backends, b)
+		}
+	}
+	if ch.Health != nil {
+		to.Health = *ch.Health
+	}
+	if ch.AnyCertificate != nil {
+		to.AnyCertificate = *ch.AnyCertificate
+	}
+	if ch.Login != nil {
+		var err error
+		if to.Login, err = s.groupsOfLogin(ctx, *ch.Login); err != nil {
+			return admin.Route{}, err
+		}
+	}
+	if err := to.Check(); err != nil {
+		return admin.Route{}, badRoute(err)
+	}
+	if len(to.Login) > 0 { // a node with an older program would show no program there
+		if err := s.o.Catalog.Allow(ctx, format.Three); err != nil {
+			return admin.Route{}, err
+		}
+	}
+	_, err := s.o.Catalog.SetSetting(ctx, catalog.SettingChange{
+		Name: programs.Setting(to.Host), Value: to.Encode(), Expected: &revision,
+	})
+	return toRoute(to), err
+}
+
+// groupsOfLogin checks who is to log in at a route.
+func (s *Server) groupsOfLogin(ctx context.Context, names []string) ([]string, error) {
+	if len(names) == 0 {
+		return nil, nil
+	}
+	if s.o.PeopleURL() == "" {
+		return nil, invalid("there are no pages yet where people log in: set console.domain on all nodes first")
+	}
+	if slices.Contains(names, programs.Everybody) {
+		return []string{programs.Everybody}, nil
+	}
+	for _, name := range names {
+		_, err := s.o.People.GroupByName(ctx, name)
+		if errors.Is(err, people.ErrNotFound) {
+			return nil, invalid("there is no group %q: see \"grange group list\"; \"*\" is every member", name)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	names = slices.Sorted(slices.Values(names))
+	return slices.Compact(names), nil
+}
+
+func (s *Server) removeRoute(r *http.Request) error {
+	_, found, revision, err := s.findRoute(r)
+	if err != nil {
+		return err
+	}
+	_, err = s.o.Catalog.SetSetting(r.Context(), catalog.SettingChange{
+		Name: programs.Setting(found.Host), Expected: &revision,
+	})
+	return err
+}
+
+// zonesIn are the zones of the cluster, by name.
+func zonesIn(v catalog.View) (zones []string, err error) {
+	nodes, err := v.Nodes()
+	for _, n := range nodes {
+		zones = append(zones, n.Zone)
+	}
+	slices.Sort(zones)
+	return slices.Compact(zones), err
+}
+
+// toBackend reads where a program runs. Without a zone all nodes would try an address like 10.0.0.5, which is another
+// machine in each home.
+func toBackend(n admin.NewProgram, zones []string) (b programs.Backend, err error) {
+	if b.URL, err = programs.ParseURL(n.URL); err != nil {
+		return b, badRoute(err)
+	}
+	b.Zone = n.Zone
+	switch {
+	case n.Zone != "" && !slices.Contains(zones, n.Zone):
+		return b, invalid("there is no zone %q: the cluster has %s", n.Zone, strings.Join(zones, ", "))
+	case n.Zone != "" || !b.Indoors():
+	case len(zones) == 1:
+		b.Zone = zones[0]
+	default:
+		return b, invalid("%s is an address within one home: say in which zone it is, of %s", b.URL,
+			strings.Join(zones, ", "))
+	}
+	return b, nil
+}
+
+// badRoute is an error of a route in the words for people.
+func badRoute(err error) error {
+	return invalid("%s", strings.TrimPrefix(err.Error(), programs.ErrInvalid.Error()+": "))
+}
+
+// RouteFindings tell which routes lead to nobody.
+func RouteFindings(routes []admin.Route) (all []admin.Finding) {
+	for _, r := range routes {
+		var why []string
+		for _, b := range r.Backends {
+			if b.State == admin.ProgramFails {
+				why = append(why, fmt.Sprintf("%s: %s", b.URL, b.Error))
+			}
+		}
+		if len(why) == len(r.Backends) {
+			all = append(all, health.Found(admin.Degraded, "route-down", r.Host, strings.Join(why, "; ")).About(r.Host).
+				Advise("do.start-program", r.Host))
+		}
+	}
+	return all
+}
