@@ -23,6 +23,7 @@ type budget struct {
 	strangers    int64  // clients of the S3 API that are not yet permitted anything; those of other listeners have less
 	documents    int64  // what S3 requests have to keep as a whole
 	pages        int64  // contents of sites that are shown again
+	structures   int64  // IMAP envelopes and body structures that are fetched again
 	calendars    int64  // large events and contacts while they are parsed
 	passwords    int64  // those that are being checked
 }
@@ -45,6 +46,7 @@ func newBudget(memory int64, blockDirs int) budget {
 		strangers:    min(memory/16, 64*mib),
 		documents:    min(memory/12, 64*mib),
 		pages:        clamp(memory/12, 8*mib, 256*mib),
+		structures:   clamp(memory/32, 2*mib, 128*mib),
 		calendars:    clamp(memory/6, 32*mib, 256*mib),
 		passwords:    clamp(memory/8, 20*mib, 160*mib),
 	}

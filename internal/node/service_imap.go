@@ -37,6 +37,7 @@ func (n *node) startIMAP(*frontend) server {
 	n.imap = imap.New(imap.Options{
 		Mailboxes: n.mailboxes, People: n.people, Spool: n.spool, MessageBytes: int64(n.c.MailMessageSize),
 		TLS: n.mailTLS(), Memory: n.budget.documents / 4, Logger: n.log, Quorum: n.quorum,
+		CacheBytes: n.budget.structures,
 		CommandEnded: func(command, status string, took time.Duration) {
 			commands.WithLabelValues(command, status).Inc()
 			n.log.LogAttrs(context.Background(), slog.LevelDebug, "imap command", slog.String("command", command),

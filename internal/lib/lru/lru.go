@@ -66,6 +66,17 @@ func (c *Cache[K, V]) Delete(key K) {
 	}
 }
 
+// DeleteFunc removes the entries whose keys match. match runs under the cache's lock, once for each entry.
+func (c *Cache[K, V]) DeleteFunc(match func(K) bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for key, e := range c.mu.entries {
+		if match(key) {
+			c.removeLocked(e)
+		}
+	}
+}
+
 // Clear removes all entries.
 func (c *Cache[K, V]) Clear() {
 	c.mu.Lock()

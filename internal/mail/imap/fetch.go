@@ -214,6 +214,7 @@ type fetched struct {
 	root    *message.Part // as far as it is needed
 	content message.Content
 	sizes   map[*message.Part]int64 // decoded, for BINARY
+	texts   structureTexts          // written in the place of what root would give
 }
 
 // writeFetches writes a response for each entry, and adds the flags for some UIDs.
@@ -236,8 +237,14 @@ func (c *conn) writeFetches(
 	}
 	withFlags = slices.Concat(withFlags[len(items):], items) // simple clients look for them before the literal
 	var err, missing error
+	structures := c.lookUpStructures(items)
 	one := func(e *mailbox.Entry, s message.Summary) error {
-		f := &fetched{entry: e, preview: s.Preview, root: &message.Part{Header: s.Header}}
+		texts, cached := structures.get(e)
+		if cached {
+			c.writeFetch(&fetched{entry: e, texts: texts}, items)
+			return c.w.Err()
+		}
+		f := &fetched{entry: e, preview: s.Preview, root: &message.Part{Header: s.Header}, texts: texts}
 		if need > fromSummary || s.Truncated {
 			content, err := c.pipeline.open(ctx, box, e)
 			if errors.Is(err, mailbox.ErrNoMessage) {
@@ -250,6 +257,7 @@ func (c *conn) writeFetches(
 			if err := f.read(content, need, items); err != nil {
 				return err
 			}
+			structures.add(f)
 		}
 		if marked.Contains(e.UID) {
 			c.writeFetch(f, withFlags)
@@ -325,10 +333,12 @@ func (c *conn) writeFetch(f *fetched, items fetchItems) {
 			w.Number(int64(e.Size))
 		case "PREVIEW":
 			w.String(f.preview)
-		case "ENVELOPE":
-			writeEnvelope(w, f.root.Header)
-		case "BODY", "BODYSTRUCTURE":
-			structureForm{extended: item.name != "BODY", global: c.rev2}.write(w, f.root)
+		case "ENVELOPE", "BODY", "BODYSTRUCTURE":
+			if text := *f.texts.of(item); text != "" {
+				w.Raw(text)
+			} else {
+				writeStructureItem(w, item.name, f.root, c.rev2)
+			}
 		}
 	}
 	w.Raw(")\r\n")

@@ -35,6 +35,8 @@ type Options struct {
 	TLS *tls.Config
 	// Memory bounds what long commands take together, in bytes. Default 16 MiB.
 	Memory int64
+	// CacheBytes bounds the cache of envelopes and body structures. Default 8 MiB.
+	CacheBytes int64
 	// Quorum tells whether the node is cut off. Default: it never is.
 	Quorum *quorum.Monitor
 	// Logger gets internal errors and panics. Default: none.
@@ -56,6 +58,7 @@ type Server struct {
 	o                            Options
 	budget                       *admission.Budget
 	working, sorting, compressed *semaphore.Weighted
+	structures                   *structureCache
 	mu                           struct {
 		sync.Mutex
 		allowances map[string]*allowance // by the ids of those who are logged in
@@ -74,7 +77,7 @@ func New(o Options) *Server {
 	s := &Server{
 		o: o, budget: admission.NewBudget(workingMax, max(cmp.Or(o.Memory, 16<<20), 4*commandBytes*parsedFactor)),
 		working: semaphore.NewWeighted(workingMax), sorting: semaphore.NewWeighted(sortingMax),
-		compressed: semaphore.NewWeighted(maxCompressed),
+		compressed: semaphore.NewWeighted(maxCompressed), structures: newStructureCache(cmp.Or(o.CacheBytes, 8<<20)),
 	}
 	s.Server = tcpserver.New(s.newConn)
 	s.mu.allowances = map[string]*allowance{}
@@ -95,6 +98,7 @@ func (s *Server) count(person string, delta int) *allowance {
 	}
 	if a.connections += delta; a.connections == 0 {
 		delete(s.mu.allowances, person)
+		s.forgetStructures(person)
 	}
 	return a
 }
