@@ -1,7 +1,7 @@
 # Every target is one line of Go tooling; tools are pinned in tools/go.mod, away from the product's dependencies.
 .DEFAULT_GOAL := help
 .PHONY: help toolchain run cluster build quick test fresh-debian cluster-test geo internet soak-node
-.PHONY: release conform accept picture race fuzz sim sim-long soak lint generate verify-generate bench clean
+.PHONY: release conform accept picture race fuzz sim sim-long soak lint generate verify-generate bench compare clean
 
 # scripts/install-go puts a Go there if the machine has none that is new enough.
 export PATH := $(CURDIR)/.tools/go/bin:$(PATH)
@@ -103,6 +103,9 @@ verify-generate: .tools/bin/protoc-gen-go ## Tell whether the generated files ar
 
 bench: ## Run the benchmarks beside the code; see docs/reference/benchmarks.md for the store as a whole
 	go test -run '^$$' -bench . -benchmem ./...
+
+compare: ## Measure Grange beside MinIO and Dovecot, and three idle nodes (needs root)
+	scripts/compare.sh
 
 clean: ## Remove what was built
 	rm -rf bin .tools/bin
