@@ -1,6 +1,6 @@
 # Every target is one line of Go tooling; tools are pinned in tools/go.mod, away from the product's dependencies.
 .DEFAULT_GOAL := help
-.PHONY: help toolchain run cluster build quick test fresh-debian cluster-test geo internet soak-node
+.PHONY: help toolchain run cluster build quick test fresh-debian cluster-test geo geo-store internet soak-node
 .PHONY: release conform accept picture race fuzz sim sim-long soak lint generate verify-generate bench compare clean
 
 # scripts/install-go puts a Go there if the machine has none that is new enough.
@@ -74,7 +74,10 @@ cluster-test: ## Break a cluster in three towns in every way, in full (needs roo
 soak: ## Break a cluster in three towns for SOAK, and check that it stays linearizable (needs root)
 	scripts/cluster-test.sh --soak $(SOAK)
 
-geo: ## Measure the latency of each operation between five towns (needs root)
+geo: ## Measure what members wait for between three sites, in round trips (needs root)
+	scripts/cluster-test.sh --geo -run WhatMembersWaitFor
+
+geo-store: ## Measure S3 latency, K2V polls and throughput between sites (needs root)
 	scripts/cluster-test.sh --geo
 	scripts/cluster-test.sh --geo -run Latency -cluster.reads index
 

@@ -7,7 +7,7 @@
 //
 //	scripts/cluster-test.sh                           the form of a few minutes, part of make test
 //	scripts/cluster-test.sh --soak 30m                the linearizability of the store for as long as asked: make soak
-//	scripts/cluster-test.sh --geo                     the latency of each operation between five towns: make geo
+//	scripts/cluster-test.sh --geo                     latency between sites: make geo, make geo-store
 //	scripts/cluster-test.sh --full                    every number as large as promised
 //	scripts/cluster-test.sh -run Single -cluster.seed 7
 //

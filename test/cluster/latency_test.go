@@ -42,7 +42,7 @@ var measured = []string{"ListBuckets", "PutObject", "GetObject", "HeadObject", "
 // for reads where the leader is and two elsewhere, one for writes where it is and two elsewhere.
 func TestLatencyBetweenTowns(t *testing.T) {
 	if !*geo {
-		t.Skip("this one measures, and is run by make geo")
+		t.Skip("this one measures, and is run by make geo-store")
 	}
 	f := start(t, fleet.Config{Network: wan.Config{Hosts: 5, RTT: geoRTT, Jitter: geoJitter}})
 	time.Sleep(settling)

@@ -43,7 +43,8 @@ func leaveOutOtherForms() error {
 	}
 	var others []string
 	if !*geo {
-		others = append(others, "TestLatencyBetweenTowns", "TestLatencyOfChangesBetweenTowns", "TestMailBetweenTowns")
+		others = append(others, "TestLatencyBetweenTowns", "TestLatencyOfChangesBetweenTowns", "TestMailBetweenTowns",
+			"TestWhatMembersWaitFor")
 	}
 	if !*full {
 		others = append(others, "TestAnAssociationLogsInWithinTheMemoryThatIsSet", "TestLeadershipFollowsTheTraffic")

@@ -32,7 +32,7 @@ const (
 // anything could.
 func TestUplinkBetweenTownsIsUsed(t *testing.T) {
 	if !*geo && !*full {
-		t.Skip("this one measures, and is run by make geo and make cluster-test")
+		t.Skip("this one measures, and is run by make geo-store and make cluster-test")
 	}
 	c := fleet.Config{Network: wan.Config{Hosts: 3, RTT: 50 * time.Millisecond, UplinkMbit: uplinkMbit}}
 	f := start(t, c)

@@ -29,6 +29,8 @@ type Cluster struct {
 	Nodes []*Node
 	Net   *mem.Network
 	log   *sharedLog
+	// indexGroups is how many groups hold the buckets.
+	indexGroups id.Group
 }
 
 // Node is one node of a Cluster.
@@ -46,7 +48,13 @@ const voters = 3
 // NewCluster makes an empty store of so many nodes, at least three, with the key "tester".
 func NewCluster(t testing.TB, nodes int, options ...Option) *Cluster {
 	t.Helper()
-	c := &Cluster{Net: mem.New(), log: newSharedLog()}
+	return NewClusterOfGroups(t, nodes, indexGroups, options...)
+}
+
+// NewClusterOfGroups is NewCluster with a given number of index groups.
+func NewClusterOfGroups(t testing.TB, nodes, groups int, options ...Option) *Cluster {
+	t.Helper()
+	c := &Cluster{Net: mem.New(), log: newSharedLog(), indexGroups: id.Group(groups)}
 	for i := range nodes {
 		c.Nodes = append(c.Nodes, c.join(i, options))
 	}
@@ -54,7 +62,7 @@ func NewCluster(t testing.TB, nodes int, options ...Option) *Cluster {
 	first := c.Nodes[0].Catalog
 	o := catalog.InitOptions{
 		First:       catalog.Node{ID: c.Nodes[0].ID, Zone: "zone0", Capacity: 1 << 40},
-		IndexGroups: indexGroups, Copies: 1,
+		IndexGroups: groups, Copies: 1,
 	}
 	if _, err := first.Init(t.Context(), o); err != nil {
 		t.Fatal(err)
@@ -95,7 +103,7 @@ func (c *Cluster) join(i int, options []Option) *Node {
 	holds := func(g id.Group) bool { return i < voters || g == id.SystemGroup }
 	n.Member = c.log.join(db, holds)
 	n.Member.add(id.SystemGroup, catalog.NewMachine(raftgroup.StateSpace(id.SystemGroup)))
-	for g := id.FirstIndexGroup; g < id.FirstIndexGroup+indexGroups && i < voters; g++ {
+	for g := id.FirstIndexGroup; g < id.FirstIndexGroup+c.indexGroups && i < voters; g++ {
 		n.Member.add(g, watched(changes, g))
 	}
 	n.Member.told = changes.Applied
