@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 
 	"golang.org/x/sync/semaphore"
 )
@@ -46,10 +47,17 @@ type File struct {
 // Create begins an empty file.
 func (s *Spool) Create() *File { return &File{spool: s} }
 
+const copyBufferBytes = 32 << 10
+
+// copyBuffers saves Take an allocation that is larger than most messages.
+var copyBuffers = sync.Pool{New: func() any { return new([copyBufferBytes]byte) }}
+
 // Take reads r to its end into a new file. The caller limits r.
 func (s *Spool) Take(r io.Reader) (*File, error) {
 	f := s.Create()
-	if _, err := io.Copy(f, r); err != nil {
+	buffer := copyBuffers.Get().(*[copyBufferBytes]byte)
+	defer copyBuffers.Put(buffer)
+	if _, err := io.CopyBuffer(f, r, buffer[:]); err != nil {
 		f.Close()
 		return nil, err
 	}

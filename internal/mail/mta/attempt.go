@@ -14,6 +14,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/people"
+	"grange/internal/lib/barrier"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/phrase"
 	"grange/internal/lib/spool"
@@ -173,10 +174,13 @@ func (m *MTA) tryMailboxes(ctx context.Context, _ catalog.View, c *claim) (statu
 		return nil, err
 	}
 	defer content.Close()
-	t := &transit{origin: c.Job.origin, id: c.Message, content: content}
-	if t.header, err = message.ReadHeader(content); err != nil {
+	t := &transitMessage{origin: c.Job.origin, id: c.Message}
+	t.content, err = message.Read(content)
+	if err != nil {
 		return nil, err
 	}
+	ctx, end := barrier.Share(ctx)
+	defer end()
 	for i, err := range m.deliverAll(ctx, t, c.Job.Recipients) {
 		switch to := c.Job.Recipients[i]; {
 		case err == nil || to.skips(err):
@@ -281,7 +285,7 @@ func (m *MTA) notify(ctx context.Context, v catalog.View, c *claim, about []reci
 		once = fmt.Sprint(c.Key, " failed at attempt ", j.Attempts)
 	}
 	text := bytes.NewReader(n.Message(m.languageOf(author)))
-	err := m.generate(ctx, []string{j.From}, text, once, func(t *transit, r *router) {
+	err := m.generate(ctx, []string{j.From}, text, once, func(t *transitMessage, r *router) {
 		r.member, t.urgent = author, true // she may have written as a group that hears only its members
 	})
 	if err != nil && StatusOf(err).Permanent() {

@@ -12,63 +12,19 @@ import (
 	"grange/internal/mail/mta/dsn"
 )
 
-// Arrival is a message at the door of one mailbox.
-type Arrival struct {
-	ID    string // for its trace
-	Owner mailbox.Owner
-	// From and To are those of the envelope. From is empty for a bounce; To may have a plus, or be a group's.
-	From, To string
-	// Content is the message with all our fields before it.
-	Content message.Content
-	Verdict Verdict
-	// Once is the idempotency key of this delivery. It is never empty.
-	Once string
-
-	transit   *transit
-	oneOfMany bool
-}
-
-// deliverLocally is the one way into a mailbox for accepted mail. It tells whether the message was taken for junk,
-// which counts for the sender's reputation. It may be called again for the same arrival.
-func (m *MTA) deliverLocally(ctx context.Context, a *Arrival) (junk bool, err error) {
-	ours := a.transit.Person != "" || a.From == "" && a.Verdict.Trusted
-	junk = a.Verdict.Junk || !ours && m.o.IsJunk != nil && m.o.IsJunk(ctx, a.Content)
-	in := &filter.Arrival{
-		NewMessage: mailbox.NewMessage{Content: a.Content, Once: a.Once}, Owner: a.Owner, From: a.From, To: a.To, Junk: junk,
-		Forward: func(ctx context.Context, to, issuer string) error { return m.Forward(ctx, a, to, issuer) },
-	}
-	if a.Verdict.Answerable {
-		in.Reply = func(ctx context.Context, answer message.Content) error { return m.Reply(ctx, a, answer) }
-	}
-	out, err := m.filter.Deliver(ctx, in)
-	if out.Trouble != nil { // what it says may be words of the message
-		m.o.Logger.LogAttrs(ctx, slog.LevelInfo, "a rule of a mailbox failed: the message was kept", slog.String("id", a.ID))
-	}
-	if err == nil && out.Rejected && !a.oneOfMany {
-		err = dsn.New(550, "5.7.1 refused by the recipient: "+out.Reason)
-	}
-	if err == nil && !junk && !out.Rejected && a.Owner.Person != "" && m.o.Arrived != nil {
-		author, ok := authorOf(a.transit.header)
-		err = m.o.Arrived(ctx, a.Owner.Person, a.Content, ours || ok && a.Verdict.Authenticated == author.domain)
-	}
-	return junk, err
-}
-
-// deliver gives one mailbox its copy.
-func (m *MTA) deliver(ctx context.Context, t *transit, to recipient) error {
-	fields := "Return-Path: <" + t.From + ">\r\nDelivered-To: " + to.Address + "\r\n"
-	if to.List != "" && t.header.Field("List-Id") == nil { // RFC 2919, RFC 2369
-		fields += "List-Id: <" + strings.Replace(to.List, "@", ".", 1) + ">\r\nList-Post: <mailto:" + to.List + ">\r\n"
-	}
-	if to.List != "" && t.header.Field("Reply-To") == nil {
-		fields += "Reply-To: <" + to.List + ">" + m.outsider(t, to.List) + "\r\n"
-	}
-	junk, err := m.deliverLocally(ctx, &Arrival{
-		ID: t.id, Owner: to.Mailbox.mailbox(), From: t.From, To: to.Address, Content: prepend(fields, t.content),
-		Verdict: t.Verdict, Once: t.Once, transit: t, oneOfMany: to.OneOfMany,
-	})
+// deliverCopy is the one way into a mailbox for accepted mail. It may be repeated: the idempotency key of the message
+// prevents a second copy.
+func (m *MTA) deliverCopy(ctx context.Context, t *transitMessage, to recipient) error {
+	content := t.content.Prepend(m.deliveryFields(t, to))
+	junk := t.Verdict.Junk || !t.isOurs() && m.looksLikeJunk(ctx, content)
+	rejected, err := m.applyRules(ctx, t, to, content, junk)
 	if err != nil {
-		return fromMailbox(err)
+		return inStep("store in mailbox", fromMailbox(err))
+	}
+	if !junk && !rejected {
+		if err := m.announceArrival(ctx, t, to, content); err != nil {
+			return inStep("announce arrival", fromMailbox(err))
+		}
 	}
 	step := Delivered
 	if junk {
@@ -79,13 +35,64 @@ func (m *MTA) deliver(ctx context.Context, t *transit, to recipient) error {
 	return nil
 }
 
+// isOurs reports whether a member or the cluster itself wrote the message.
+func (t *transitMessage) isOurs() bool { return t.Person != "" || t.From == "" && t.Verdict.Trusted }
+
+// deliveryFields returns the header fields that only this recipient's copy has.
+func (m *MTA) deliveryFields(t *transitMessage, to recipient) string {
+	fields := "Return-Path: <" + t.From + ">\r\n" + deliveredTo(to.Address)
+	if to.List != "" && t.content.Header.Field("List-Id") == nil { // RFC 2919, RFC 2369
+		fields += "List-Id: <" + strings.Replace(to.List, "@", ".", 1) + ">\r\nList-Post: <mailto:" + to.List + ">\r\n"
+	}
+	if to.List != "" && t.content.Header.Field("Reply-To") == nil {
+		fields += "Reply-To: <" + to.List + ">" + m.outsider(t, to.List) + "\r\n"
+	}
+	return fields
+}
+
+// applyRules stores, forwards and answers a copy as the mailbox's rules say. A rejection by a Sieve script is an error,
+// unless the recipient is one of a group.
+func (m *MTA) applyRules(
+	ctx context.Context, t *transitMessage, to recipient, content *message.Message, junk bool,
+) (rejected bool, err error) {
+	arrival := &filter.Arrival{
+		NewMessage: mailbox.NewMessage{Content: content, Once: t.Once},
+		Owner:      to.Mailbox.mailbox(), From: t.From, To: to.Address, Junk: junk,
+		Forward: func(ctx context.Context, target, issuer string) error { return m.redirect(ctx, t, to, target, issuer) },
+	}
+	if t.Verdict.Answerable {
+		arrival.Reply = func(ctx context.Context, reply message.Content) error { return m.autoReply(ctx, t, to, reply) }
+	}
+	outcome, err := m.filter.Apply(ctx, arrival)
+	if outcome.Trouble != nil { // not logged, since it may quote the message
+		m.o.Logger.LogAttrs(ctx, slog.LevelInfo, "a rule of a mailbox failed: the message was kept", slog.String("id", t.id))
+	}
+	if err == nil && outcome.Rejected && !to.OneOfMany {
+		err = dsn.New(550, "5.7.1 refused by the recipient: "+outcome.Reason)
+	}
+	return outcome.Rejected, err
+}
+
+// announceArrival calls Options.Arrived for a person's copy.
+func (m *MTA) announceArrival(ctx context.Context, t *transitMessage, to recipient, content *message.Message) error {
+	if to.Mailbox.Person == "" || m.o.Arrived == nil {
+		return nil
+	}
+	verified := t.isOurs()
+	if !verified && t.Verdict.Authenticated != "" {
+		author, ok := authorOf(t.content.Header)
+		verified = ok && author.domain == t.Verdict.Authenticated
+	}
+	return m.o.Arrived(ctx, to.Mailbox.Person, content, verified)
+}
+
 // outsider continues the Reply-To of a group's mail with the author, unless she gets the answer as a member.
-func (m *MTA) outsider(t *transit, list string) string {
+func (m *MTA) outsider(t *transitMessage, list string) string {
 	v := m.o.Catalog.View()
 	if p, err := activeMember(v, t.Person); err == nil && mayWriteAs(v, p, list) == nil {
 		return ""
 	}
-	if author, ok := authorOf(t.header); ok {
+	if author, ok := authorOf(t.content.Header); ok {
 		return ", <" + author.String() + ">"
 	}
 	return ""

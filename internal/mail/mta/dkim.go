@@ -94,11 +94,7 @@ func (m *MTA) switchKey(ctx context.Context, d *Domain) error {
 }
 
 // sign puts the signature of a domain before a message. It is that of the message as it leaves, with CRLF only.
-func sign(d *Domain, c message.Content) (message.Content, error) {
-	h, err := message.ReadHeader(c)
-	if err != nil {
-		return nil, err
-	}
+func sign(d *Domain, c *message.Message) (*message.Message, error) {
 	key, err := x509.ParsePKCS1PrivateKey(d.Key.Private)
 	if err != nil {
 		return nil, err
@@ -109,7 +105,7 @@ func sign(d *Domain, c message.Content) (message.Content, error) {
 		"Sender", "Reply-To", "Message-ID", "In-Reply-To", "References", "MIME-Version", "Content-Transfer-Encoding",
 		"List-Id", "List-Unsubscribe", "List-Unsubscribe-Post", "TLS-Report-Domain", "TLS-Report-Submitter",
 	}) {
-		if h.Field(name) != nil {
+		if c.Header.Field(name) != nil {
 			fields = append(fields, name)
 		}
 	}
@@ -125,11 +121,7 @@ func sign(d *Domain, c message.Content) (message.Content, error) {
 	if err = cmp.Or(r.err, err, signer.Close()); err != nil {
 		return nil, err
 	}
-	return prepend(signer.Signature(), c), nil
-}
-
-func prepend(fields string, c message.Content) message.Content {
-	return message.Join(strings.NewReader(fields), c)
+	return c.Prepend(signer.Signature()), nil
 }
 
 var (

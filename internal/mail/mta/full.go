@@ -29,7 +29,7 @@ func (r *recipient) overflows(u queue.Usage) bool {
 
 // waitApart moves a copy for a full mailbox out of its group's entry, which would else take the room of the group for
 // days. It gives the status that the recipient has in that entry.
-func (m *MTA) waitApart(ctx context.Context, c *claim, t *transit, to recipient) *dsn.Status {
+func (m *MTA) waitApart(ctx context.Context, c *claim, t *transitMessage, to recipient) *dsn.Status {
 	to.Last = errFull
 	if u := m.queue.Usage(); to.overflows(u) || t.checkRoom(u, []recipient{to}) != nil {
 		return errStaysFull

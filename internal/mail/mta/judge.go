@@ -58,14 +58,14 @@ const (
 )
 
 // judge decides about a message from another server. An error means that it cannot, or not yet.
-func (m *MTA) judge(ctx context.Context, e *Envelope, t *transit, s secret) (*judgement, error) {
+func (m *MTA) judge(ctx context.Context, e *Envelope, t *transitMessage, s secret) (*judgement, error) {
 	j := &judgement{Verdict: Verdict{Trusted: e.Trusted, Answerable: e.Trusted}}
 	if e.LMTP {
-		j.Junk = strings.EqualFold(cmp.Or(t.header.Get("X-Spam-Flag"), t.header.Get("X-Spam")), "yes")
+		j.Junk = strings.EqualFold(cmp.Or(t.content.Header.Get("X-Spam-Flag"), t.content.Header.Get("X-Spam")), "yes")
 		return j, nil
 	}
 	if !e.Trusted {
-		if err := checkHeader(t.header); err != nil {
+		if err := checkHeader(t.content.Header); err != nil {
 			return nil, err
 		}
 		if err := m.authenticate(ctx, e, t, j); err != nil {
@@ -116,7 +116,7 @@ func authorOf(h message.Header) (author path, ok bool) {
 }
 
 // authenticate checks SPF, DKIM and DMARC, and writes Authentication-Results (RFC 8601).
-func (m *MTA) authenticate(ctx context.Context, e *Envelope, t *transit, j *judgement) error {
+func (m *MTA) authenticate(ctx context.Context, e *Envelope, t *transitMessage, j *judgement) error {
 	ids, results, err := m.checkDKIM(ctx, t)
 	if err != nil {
 		return err
@@ -130,7 +130,7 @@ func (m *MTA) authenticate(ctx context.Context, e *Envelope, t *transit, j *judg
 	if permitted == spf.Pass || permitted == spf.TempError {
 		ids = append(ids, dmarc.Identifier{Domain: from.domain, Unsure: permitted != spf.Pass})
 	}
-	author, ok := authorOf(t.header)
+	author, ok := authorOf(t.content.Header)
 	for _, id := range ids {
 		if !id.Unsure {
 			j.Authenticated = cmp.Or(j.Authenticated, id.Domain)
@@ -152,7 +152,7 @@ func (m *MTA) authenticate(ctx context.Context, e *Envelope, t *transit, j *judg
 		j.Authenticated = author.domain
 	case j.DMARC == dmarc.TempError && policy != dmarc.Monitor:
 		return errDNS
-	case !ok && strings.Contains(strings.Join(t.header.All("From"), ""), "@"): // no policy could be asked
+	case !ok && strings.Contains(strings.Join(t.content.Header.All("From"), ""), "@"): // no policy could be asked
 		j.refusal = errAuthors
 	case policy == dmarc.Reject:
 		j.refusal = errDMARC
@@ -175,8 +175,8 @@ func (m *MTA) checkSPF(ctx context.Context, e *Envelope, from path) spf.Result {
 	return result
 }
 
-func (m *MTA) checkDKIM(ctx context.Context, t *transit) (ids []dmarc.Identifier, results []string, err error) {
-	signatures := t.header.All("DKIM-Signature")
+func (m *MTA) checkDKIM(ctx context.Context, t *transitMessage) (ids []dmarc.Identifier, results []string, err error) {
+	signatures := t.content.Header.All("DKIM-Signature")
 	if len(signatures) == 0 {
 		return nil, []string{"dkim=none"}, nil
 	}
@@ -224,7 +224,7 @@ func (m *MTA) lookUpClient(ctx context.Context, e *Envelope, j *judgement) {
 	j.reverseName, _ = m.o.Network.DNS.ReverseName(ctx, e.Client)
 }
 
-func (m *MTA) scan(ctx context.Context, e *Envelope, t *transit, j *judgement) error {
+func (m *MTA) scan(ctx context.Context, e *Envelope, t *transitMessage, j *judgement) error {
 	for _, scanner := range m.o.Scanners {
 		if j.refusal != nil {
 			return nil //nolint:nilerr // a refusal is a judgement
@@ -232,7 +232,7 @@ func (m *MTA) scan(ctx context.Context, e *Envelope, t *transit, j *judgement) e
 		limited, cancel := context.WithTimeout(ctx, scanTimeout)
 		o, err := scanner.Scan(limited, &scan.Message{
 			ID: t.id, Client: e.Client, ReverseName: j.reverseName, Hello: e.Hello, From: t.From, To: e.To,
-			Header: t.header, Content: t.content,
+			Header: t.content.Header, Content: t.content,
 		})
 		cancel()
 		if err != nil {

@@ -268,8 +268,8 @@ func related(a, b string) bool {
 // countBounce counts a notice from another server: behind a relay all failures come so. Not even a recipient can have
 // her stopped by forging one. It has to quote the id of a message of hers, and come from the mail system of the relay,
 // or else counts only for her recipients at the domain that vouches for it.
-func (m *MTA) countBounce(ctx context.Context, v catalog.View, t *transit, to recipient) error {
-	author, _ := authorOf(t.header)
+func (m *MTA) countBounce(ctx context.Context, v catalog.View, t *transitMessage, to recipient) error {
+	author, _ := authorOf(t.content.Header)
 	if to.Mailbox.Person == "" || author.user() != "mailer-daemon" && author.user() != "postmaster" {
 		return nil
 	}

@@ -8,6 +8,9 @@
 // when each recipient's copy is durable in one of the two. Only Submit leads to other domains; a stranger's message
 // leaves again only where the owner of an address has asked for that.
 //
+// One type, transitMessage, carries a message through all of this. Receive lists the stages of incoming mail, and
+// deliverCopy those of each mailbox's copy.
+//
 // An error about a message is a *[dsn.Status] if its sender may be told; any other means "try again later".
 //
 // # Where it is
@@ -33,6 +36,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/people"
+	"grange/internal/lib/lru"
 	"grange/internal/lib/phrase"
 	"grange/internal/lib/spool"
 	"grange/internal/mail/mailbox"
@@ -103,7 +107,7 @@ type MTA struct {
 	filter   *filter.Filter
 	o        Options
 	queue    *queue.Queue[job]
-	accepted accepted
+	accepted lru.Cache[string, struct{}] // see deriveIdempotencyKey
 	buffer   buffer
 	// Mail that we do not accept leaves only so many traces, and so many other records.
 	refusals, strangers *rate.Limiter
@@ -116,6 +120,7 @@ func New(o Options) *MTA {
 		o: o, filter: filter.New(o.Mailboxes, o.Now),
 		refusals: rate.NewLimiter(0.2, 1000), strangers: rate.NewLimiter(1, 1000),
 	}
+	m.accepted.MaxCost = maxAcceptedKeys
 	m.queue = queue.New(queue.Options[job]{
 		Store: o.Store, Bucket: Bucket, Node: o.Node, Now: o.Now, Preferred: m.isExit, Work: m.attempt,
 		Failed: func(err error) { m.warn(context.Background(), "queue", err) },

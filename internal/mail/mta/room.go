@@ -19,13 +19,13 @@ var (
 var errQueueFull = dsn.New(452, "4.3.1 the queue is full: try again later")
 
 // background tells that a stranger may have caused the message.
-func (t *transit) background() bool { return t.Person == "" && !t.system }
+func (t *transitMessage) background() bool { return t.Person == "" && !t.system }
 
 func mailboxShare(o Owner) string { return "mailbox " + o.id() }
 
 // shareOf says whose room a copy takes: that of the mailbox that could not take it, of the member who wrote it, of the
 // address that passes it on, or the one for all else.
-func (t *transit) shareOf(to recipient) string {
+func (t *transitMessage) shareOf(to recipient) string {
 	switch {
 	case to.Last != nil:
 		return mailboxShare(to.Mailbox)
@@ -36,7 +36,7 @@ func (t *transit) shareOf(to recipient) string {
 }
 
 // checkRoom tells whether copies may be queued. Nodes that ask at the same moment may pass a bound by a little.
-func (t *transit) checkRoom(u queue.Usage, all []recipient) error {
+func (t *transitMessage) checkRoom(u queue.Usage, all []recipient) error {
 	for _, to := range all {
 		if u.All.Fills(roomInAll) || t.background() && u.Background.Fills(roomBackground) ||
 			u.Shares[t.shareOf(to)].Fills(roomPerShare) {

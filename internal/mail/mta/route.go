@@ -47,6 +47,8 @@ type recipient struct {
 
 func (r *recipient) local() bool { return r.Mailbox != Owner{} }
 
+func leaves(to recipient) bool { return !to.local() }
+
 // router finds the recipients of one message. It alone decides what may leave for other domains.
 type router struct {
 	view   catalog.View
@@ -73,6 +75,10 @@ func (m *MTA) newRouter(ctx context.Context) (*router, error) {
 	if err != nil {
 		return nil, err
 	}
+	return m.routerAt(v)
+}
+
+func (m *MTA) routerAt(v catalog.View) (*router, error) {
 	s, err := loadSecret(v)
 	return &router{view: v, secret: s, now: m.o.Now(), seen: map[recipient]bool{}, expanded: map[string]error{}}, err
 }

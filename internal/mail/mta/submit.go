@@ -76,18 +76,19 @@ func (m *MTA) Submit(
 func (m *MTA) SubmitOnce(
 	ctx context.Context, p *people.Person, from string, to []string, c message.Content, once string,
 ) (id string, err error) {
-	t, err := m.begin(from, c)
-	event := Event{ID: t.id, Time: m.o.Now(), Step: Submitted, From: p.Name}
-	defer func() { m.traceOutcome(event, err) }()
-	if err = cmp.Or(err, checkHeader(t.header)); err != nil {
+	t := m.newTransitMessage(from)
+	t.firstEvent = Event{ID: t.id, Time: m.o.Now(), Step: Submitted, From: p.Name}
+	defer func() { m.traceOutcome(t.firstEvent, err) }()
+	if err := m.parseOutgoing(t, c); err != nil {
 		return t.id, err
 	}
 	r, err := m.memberRouter(ctx, p, from)
 	if err != nil {
-		return t.id, err
+		return t.id, inStep("check sender", err)
 	}
-	authors := slices.Concat(t.header.Addresses("From"), t.header.Addresses("Sender"))
-	if _, ok := authorOf(t.header); !ok || len(authors) > 10 {
+	t.router = r
+	authors := slices.Concat(t.content.Header.Addresses("From"), t.content.Header.Addresses("Sender"))
+	if _, ok := authorOf(t.content.Header); !ok || len(authors) > 10 {
 		return t.id, ErrNoAuthor
 	}
 	for _, a := range authors {
@@ -99,63 +100,74 @@ func (m *MTA) SubmitOnce(
 		return t.id, err
 	}
 	t.Person, t.Verdict = p.ID, Verdict{Trusted: true, Answerable: true}
-	event.To, event.MessageID = domainOf(to[0]), r.secret.messageID(t.header.Get("Message-ID"))
-	accept := func() error {
-		if err := m.complete(r.view, t, " with ESMTPA"); err != nil {
-			return err
-		}
-		if err := m.chargeMember(ctx, r, t.id); err != nil {
-			return err
-		}
-		return m.dispatch(ctx, t, r)
+	t.firstEvent.To = domainOf(to[0])
+	t.firstEvent.MessageID = r.secret.messageID(t.content.Header.Get("Message-ID"))
+	if once != "" {
+		t.Once = r.secret.hash(append([]string{"submitted", p.ID, once}, slices.Sorted(slices.Values(to))...)...)
+	} else if err := m.deriveIdempotencyKey(t, to, true); err != nil {
+		return t.id, err
 	}
-	if once == "" {
-		return t.id, m.once(t, r.secret, to, true, accept)
+	if err := m.complete(r.view, t, " with ESMTPA"); err != nil {
+		return t.id, inStep("complete and sign", err)
 	}
-	t.Once = r.secret.hash(append([]string{"submitted", p.ID, once}, slices.Sorted(slices.Values(to))...)...)
-	return t.id, accept()
+	if err := m.chargeMember(ctx, r, t.id); err != nil {
+		return t.id, inStep("charge sending limits", err)
+	}
+	if err := m.dispatch(ctx, t); err != nil {
+		return t.id, inStep("dispatch", err)
+	}
+	m.rememberAccepted(t)
+	return t.id, nil
+}
+
+// parseOutgoing is parseHeader for a message that will be signed.
+func (m *MTA) parseOutgoing(t *transitMessage, c message.Content) error {
+	if err := m.parseHeader(t, c); err != nil {
+		return err
+	}
+	return checkHeader(t.content.Header)
 }
 
 // complete makes a message that begins here ready to leave. Its Received field does not tell where the author is.
-func (m *MTA) complete(v catalog.View, t *transit, with string) error {
-	author, _ := authorOf(t.header)
+func (m *MTA) complete(v catalog.View, t *transitMessage, with string) error {
+	author, _ := authorOf(t.content.Header)
 	d, err := loadDomain(v, author.domain)
 	if d == nil {
 		return cmp.Or(err, error(ErrNotYours))
 	}
 	now := m.o.Now().UTC().Format(time.RFC1123Z)
 	fields := "Received: by " + m.o.Host + " (Grange)" + with + " id " + t.id + ";\r\n\t" + now + "\r\n"
-	if t.header.Field("Date") == nil {
+	if t.content.Header.Field("Date") == nil {
 		fields += "Date: " + now + "\r\n"
 	}
-	if t.header.Field("Message-ID") == nil {
+	if t.content.Header.Field("Message-ID") == nil {
 		fields += "Message-ID: <" + t.id + "@" + d.Name + ">\r\n"
 	}
 	t.domain = cmp.Or(domainOf(t.From), d.Name)
-	cleaned := message.EditFields(t.content, t.header, func(f message.Field) message.Field {
+	cleaned := t.content.EditFields(func(f message.Field) message.Field {
 		if f.Is("Bcc") || f.Is("Resent-Bcc") {
 			return nil
 		}
 		return m.disarm(f)
 	})
-	t.content, err = sign(d, prepend(fields, cleaned))
+	t.content, err = sign(d, cleaned.Prepend(fields))
 	return err
 }
 
 // Send queues a message of the system, with the null sender, so that nothing comes back. Its From must be at a domain
 // of ours. once is an idempotency key, or empty.
 func (m *MTA) Send(ctx context.Context, to []string, c message.Content, once string) error {
-	return m.generate(ctx, to, c, once, func(t *transit, _ *router) { t.system = true })
+	return m.generate(ctx, to, c, once, func(t *transitMessage, _ *router) { t.system = true })
 }
 
 // generate is Send for a message that prepare says more about.
 func (m *MTA) generate(
-	ctx context.Context, to []string, c message.Content, once string, prepare func(*transit, *router),
+	ctx context.Context, to []string, c message.Content, once string, prepare func(*transitMessage, *router),
 ) error {
 	ctx, cancel := withPatience(ctx, c.Size())
 	defer cancel()
-	t, err := m.begin("", c)
-	if err = cmp.Or(err, checkHeader(t.header)); err != nil {
+	t := m.newTransitMessage("")
+	if err := m.parseOutgoing(t, c); err != nil {
 		return err
 	}
 	r, err := m.newRouter(ctx)
@@ -173,77 +185,8 @@ func (m *MTA) generate(
 	if err := m.complete(r.view, t, ""); err != nil {
 		return err
 	}
-	author, _ := authorOf(t.header)
+	author, _ := authorOf(t.content.Header)
 	m.trace(Event{ID: t.id, Step: Generated, From: author.String()})
-	return m.enqueue(ctx, t, r.secret, r.recipients)
-}
-
-// Reply queues an automatic answer to the sender of an arrival, once (RFC 3834). Its From must be an address of the
-// mailbox's owner. It sends nothing, and succeeds, where the sender may be forged or the message is junk or a bounce.
-func (m *MTA) Reply(ctx context.Context, a *Arrival, c message.Content) error {
-	if a.From == "" || !a.Verdict.Answerable || a.Verdict.Junk {
-		return nil
-	}
-	owner := Owner{a.Owner.Person, a.Owner.Group}
-	v, err := m.o.Catalog.Read(ctx)
-	if err != nil {
-		return err
-	}
-	h, err := message.ReadHeader(c)
-	if err != nil {
-		return err
-	}
-	writer := &people.Person{ID: owner.id(), Groups: []string{owner.id()}} // a group writes as its members do
-	if owner.Person != "" {
-		if writer, err = activeMember(v, owner.Person); err != nil {
-			return err
-		}
-	}
-	for _, from := range h.Addresses("From") {
-		if err := mayWriteAs(v, writer, from.Email()); err != nil {
-			return err
-		}
-	}
-	if err := m.chargeAutomatic(ctx, v, owner.id(), 1); err != nil {
-		return err
-	}
-	return m.generate(ctx, []string{a.From}, c, "reply "+owner.id()+a.Once, func(*transit, *router) {})
-}
-
-// Forward queues an arrival for another address, once, with its sender rewritten (SRS). It refuses with a *dsn.Status
-// junk, a message that has been here before, what is beyond the owner's limits, and a rule whose owner or issuer has
-// lost her rights: then the caller keeps it.
-func (m *MTA) Forward(ctx context.Context, a *Arrival, to, issuer string) error {
-	via, _ := parsePath(a.To)
-	switch {
-	case a.Verdict.Junk:
-		return errJunkForward
-	case passedThrough(a.transit.header, via.base()):
-		return errLoop
-	}
-	r, err := m.newRouter(ctx)
-	if err != nil {
-		return err
-	}
-	owner := Owner{a.Owner.Person, a.Owner.Group}
-	if !ruleHolds(r.view, owner, issuer) {
-		return errForwardLapsed
-	}
-	r.header, r.expanded[via.base()] = a.transit.header, errLoop
-	if err := r.resolve(to, via.base(), 1); err != nil {
-		return err
-	}
-	// Mailboxes count here, too: rules that redirect to each other would multiply a message.
-	if err := m.chargeAutomatic(ctx, r.view, owner.id(), max(1, countLeaving(r.recipients))); err != nil {
-		return err
-	}
-	t := &transit{id: m.newID(), content: prepend(deliveredTo(via.base()), a.transit.content)}
-	t.From, t.Verdict, t.Marked, t.Once = a.From, a.Verdict, via.base(), r.secret.hash("forward", owner.id(), a.Once, to)
-	t.Keeper, t.KeeperOnce = owner, a.Once
-	if err := t.checkRoom(m.queue.Usage(), r.recipients); err != nil {
-		return err
-	}
-	m.trace(Event{ID: t.id, Step: Generated, From: via.base()})
 	return m.enqueue(ctx, t, r.secret, r.recipients)
 }
 

@@ -103,7 +103,7 @@ func (m *MTA) sendTLSReport(ctx context.Context, domain string, r *tlsrpt.Report
 			continue
 		case u.Scheme == "mailto" && ok:
 			err = m.generate(ctx, []string{to.String()}, bytes.NewReader(r.Message(domain, to.String())), r.ID,
-				func(t *transit, _ *router) { t.TLSReport = true })
+				func(t *transitMessage, _ *router) { t.TLSReport = true })
 		case u.Scheme == "https":
 			err = m.postTLSReport(ctx, u.String(), r)
 		default:
@@ -132,7 +132,7 @@ func (m *MTA) postTLSReport(ctx context.Context, url string, r *tlsrpt.Report) e
 }
 
 // readTLSReport counts the failures that another server reports about domains of ours, for [MTA.Check].
-func (m *MTA) readTLSReport(t *transit, domains []string) {
+func (m *MTA) readTLSReport(t *transitMessage, domains []string) {
 	if len(domains) == 0 || t.Verdict.DMARC != dmarc.Pass {
 		return
 	}

@@ -13,8 +13,10 @@ import (
 
 	"grange/internal/identity/people"
 	"grange/internal/lib/admission"
+	"grange/internal/lib/barrier"
 	"grange/internal/lib/spool"
 	"grange/internal/mail/mailbox"
+	"grange/internal/mail/message"
 	"grange/internal/mail/mta"
 	"grange/internal/mail/mta/dsn"
 	"grange/internal/store"
@@ -36,6 +38,10 @@ type transaction struct {
 	size   int64 // as announced; 0: it was not
 	login  *mailbox.Login
 	member *people.Person // as she was at MAIL
+
+	// ctx makes all commands of the transaction share their read barriers, until end is called.
+	ctx context.Context //nolint:containedctx // go-smtp calls the session once for each command, without a context
+	end func()
 }
 
 // session lasts from the client's greeting to STARTTLS or the end.
@@ -62,8 +68,17 @@ func (c *conn) newSession(smtp *gosmtp.Conn) (gosmtp.Session, error) {
 }
 
 // serve does the node's part of a command, whose time does not count against the client.
-func (s *session) serve(work func(context.Context) error) (err error) {
-	admission.Serve(s.conn.server.Context(), s.conn.Conn, func(ctx context.Context) {
+func (s *session) serve(work func(context.Context) error) error {
+	return s.serveIn(nil, work)
+}
+
+// serveIn is serve within a transaction, which may be nil.
+func (s *session) serveIn(t *transaction, work func(context.Context) error) (err error) {
+	ctx := s.conn.server.Context()
+	if t != nil {
+		ctx = t.ctx
+	}
+	admission.Serve(ctx, s.conn.Conn, func(ctx context.Context) {
 		if s.conn.trusted {
 			admission.Permit(ctx)
 		}
@@ -105,24 +120,35 @@ func (s *session) setTransaction(t *transaction) {
 
 // Reset implements gosmtp.Session.
 func (s *session) Reset() {
-	s.setTransaction(nil)
+	s.endTransaction()
 	s.conn.reset()
 }
 
+func (s *session) endTransaction() {
+	if t := s.transaction(); t != nil {
+		s.setTransaction(nil)
+		t.end()
+	}
+}
+
 // Logout implements gosmtp.Session.
-func (*session) Logout() error { return nil }
+func (s *session) Logout() error {
+	s.endTransaction()
+	return nil
+}
 
 // Mail implements gosmtp.Session.
 func (s *session) Mail(from string, o *gosmtp.MailOptions) error {
-	return s.serve(func(ctx context.Context) (err error) {
+	_, secure := s.smtp.TLSConnectionState()
+	t := &transaction{size: o.Size, login: s.login, Envelope: mta.Envelope{
+		Client: s.conn.client, Hello: s.smtp.Hostname(), TLS: secure, Trusted: s.conn.trusted, LMTP: s.Mode == LMTP,
+		From: from,
+	}}
+	t.ctx, t.end = barrier.Share(s.conn.server.Context())
+	err := s.serveIn(t, func(ctx context.Context) (err error) {
 		if s.transaction() != nil {
 			return errNested
 		}
-		_, secure := s.smtp.TLSConnectionState()
-		t := &transaction{size: o.Size, login: s.login, Envelope: mta.Envelope{
-			Client: s.conn.client, Hello: s.smtp.Hostname(), TLS: secure, Trusted: s.conn.trusted, LMTP: s.Mode == LMTP,
-			From: from,
-		}}
 		if s.Mode == Submission {
 			if err := holds(ctx, s.login); err != nil {
 				return err
@@ -134,15 +160,20 @@ func (s *session) Mail(from string, o *gosmtp.MailOptions) error {
 		s.setTransaction(t)
 		return nil
 	})
+	if err != nil {
+		t.end()
+	}
+	return err
 }
 
 // Rcpt implements gosmtp.Session.
 func (s *session) Rcpt(to string, _ *gosmtp.RcptOptions) error {
-	return s.serve(func(ctx context.Context) error {
-		t := *s.transaction() // go-smtp has seen to it that there is one
+	t := *s.transaction() // go-smtp has seen to it that there is one
+	return s.serveIn(&t, func(ctx context.Context) error {
 		if t.member != nil {
 			admission.Permit(ctx)
 		}
+		s.MTA.Prefetch(ctx, &t.Envelope, to)
 		err := s.MTA.CheckRecipient(ctx, t.member, t.From, to, t.size)
 		if err != nil {
 			if mta.StatusOf(err).Permanent() && s.conn.mistakes(1) { // somebody is guessing addresses
@@ -174,10 +205,14 @@ func (s *session) Data(r io.Reader) error {
 // LMTPData implements gosmtp.LMTPSession.
 func (s *session) LMTPData(r io.Reader, each gosmtp.StatusCollector) error {
 	return s.withMessage(r, func(ctx context.Context, t *transaction, f *spool.File) error {
+		content, err := message.Read(f) // once for all recipients
+		if err != nil {
+			return err
+		}
 		for _, to := range t.To {
 			e := t.Envelope
 			e.To = []string{to}
-			err := outcome(s.MTA.Receive(ctx, e, f))
+			err := outcome(s.MTA.Receive(ctx, e, content))
 			if _, meant := errors.AsType[*dsn.Status](err); !meant {
 				return err // for all who are left: the cluster would keep each of them waiting
 			}
@@ -202,7 +237,7 @@ func outcome(id string, err error) error {
 func (s *session) withMessage(r io.Reader, take func(context.Context, *transaction, *spool.File) error) error {
 	t := s.transaction()
 	_, chunked := r.(*io.PipeReader)
-	return s.serve(func(ctx context.Context) error {
+	return s.serveIn(t, func(ctx context.Context) error {
 		// go-smtp skips what is left of a message after DATA, and then calls Reset.
 		skipped := 2 * s.MessageBytes
 		if chunked {

@@ -43,8 +43,8 @@ type plan struct {
 	answer   *answer
 }
 
-// Deliver does with a message what the settings of its mailbox say. The errors are those of mailbox.Service.Deliver.
-func (f *Filter) Deliver(ctx context.Context, a *Arrival) (Outcome, error) {
+// Apply does with a message what the settings of its mailbox say. The errors are those of mailbox.Service.Deliver.
+func (f *Filter) Apply(ctx context.Context, a *Arrival) (Outcome, error) {
 	items, err := f.mailboxes.Settings(ctx, a.Owner)
 	if err != nil {
 		return Outcome{}, err
@@ -53,10 +53,11 @@ func (f *Filter) Deliver(ctx context.Context, a *Arrival) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
-	h, err := message.ReadHeader(a.Content)
+	parsed, err := message.Read(a.Content) // the MTA passes a *message.Message, which is not parsed again
 	if err != nil {
 		return Outcome{}, err
 	}
+	h := parsed.Header
 	p := f.plan(ctx, s, a, h)
 	if err := f.store(ctx, a, p.copies...); err != nil || a.Junk {
 		return p.Outcome, err

@@ -64,7 +64,7 @@ func (w *world) gets(want string, changes ...func(*filter.Arrival)) {
 		change(a)
 	}
 	since := w.View(w.m).ModSeq
-	o, err := filter.New(w.Mailboxes, w.Now).Deliver(w.Context(), a)
+	o, err := filter.New(w.Mailboxes, w.Now).Apply(w.Context(), a)
 	w.Must(err)
 	v := w.View(w.m)
 	for _, f := range v.Folders {
