@@ -13,7 +13,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Address is one at a domain of ours. An owner may have many: the oldest is the main one, the others are aliases.
@@ -58,7 +58,7 @@ func addressKey(address string) string { return secret(nil).hash(address) }
 
 // loadAddress is nil for one that takes no mail.
 func loadAddress(v catalog.View, p path) (*Address, uint64, error) {
-	a, revision, err := load[Address](v, addressSetting+addressKey(p.base()))
+	a, revision, err := findSetting(v, addressSettings, addressKey(p.base()))
 	if a != nil && a.Removed {
 		a = nil
 	}
@@ -67,7 +67,7 @@ func loadAddress(v catalog.View, p path) (*Address, uint64, error) {
 
 // addressesIn lists those of a domain, or of all.
 func addressesIn(v catalog.View, domain string) ([]*Address, error) {
-	all, err := loadAll[Address](v, addressSetting)
+	all, err := addressSettings.List(v)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +82,7 @@ func addressesIn(v catalog.View, domain string) ([]*Address, error) {
 func addressesOf(v catalog.View, o Owner) (all []*Address, ever int, err error) {
 	prefix := ownedSetting + o.id() + "/"
 	err = v.EachSetting(prefix, func(s catalog.Setting) error {
-		a, _, err := load[Address](v, addressSetting+strings.TrimPrefix(s.Name, prefix))
+		a, _, err := findSetting(v, addressSettings, strings.TrimPrefix(s.Name, prefix))
 		if ever++; a != nil && !a.Removed && a.Owner == o {
 			all = append(all, a)
 		}
@@ -213,8 +213,8 @@ func (m *MTA) addAddress(ctx context.Context, by people.Actor, a *Address) (*Add
 	m.noteForwarder(a, by)
 	key := addressKey(a.Address)
 	err := m.o.People.Amend(ctx, by, func(e *people.Amendment) error {
-		d, domainRevision, errDomain := load[Domain](e.View, domainSetting+p.domain)
-		before, revision, errAddress := load[Address](e.View, addressSetting+key)
+		d, domainRevision, errDomain := findSetting(e.View, domainSettings, p.domain)
+		before, revision, errAddress := findSetting(e.View, addressSettings, key)
 		_, ever, errOwned := addressesOf(e.View, a.Owner)
 		owner, errOwner := a.Owner.name(e.View)
 		switch err := cmp.Or(errDomain, errAddress, errOwned, errOwner, a.check()); {
@@ -231,8 +231,8 @@ func (m *MTA) addAddress(ctx context.Context, by people.Actor, a *Address) (*Add
 		case before != nil && before.Owner != a.Owner && before.Owner != Owner{} && !isRole(p.user()):
 			return people.MailAddressTaken.Errorf("the address %s was somebody's, and is given to nobody else", a.Address)
 		}
-		e.Set(domainSetting+d.Name, record.Encode(d), domainRevision) // so that it is not removed meanwhile
-		e.Set(addressSetting+key, record.Encode(a), revision)
+		e.Set(domainSettings.Prefix+d.Name, db.Encode(d), domainRevision) // so that it is not removed meanwhile
+		e.Set(addressSettings.Prefix+key, db.Encode(a), revision)
 		owned := ownedSetting + a.Owner.id() + "/" + key
 		if _, err := e.Setting(owned); a.Owner != (Owner{}) && errors.Is(err, catalog.ErrNotFound) {
 			e.Set(owned, []byte("1"), 0)
@@ -261,7 +261,7 @@ func (m *MTA) editAddress(
 			return err
 		}
 		owner, _ := a.Owner.name(e.View) // a group may be gone
-		e.Set(addressSetting+addressKey(a.Address), record.Encode(a), revision)
+		e.Set(addressSettings.Prefix+addressKey(a.Address), db.Encode(a), revision)
 		e.Note(a.Owner.entry(action, a.Address, a.recipients(owner)))
 		return nil
 	})

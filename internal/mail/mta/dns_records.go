@@ -8,7 +8,7 @@ const oldKeyLife = 7 * day
 // DNSRecords lists the records that each mail domain should have if mail is served at the given host and ports, which
 // may be those of another node.
 func (m *MTA) DNSRecords(v catalog.View, host string, ports Ports) (map[string][]Record, error) {
-	domains, err := loadAll[Domain](v, domainSetting)
+	domains, err := domainSettings.List(v)
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,7 @@ import (
 	"grange/internal/identity/people"
 	"grange/internal/mail/mta/mtasts"
 	"grange/internal/mail/mta/outbound"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Owner is a person or a group, by id. The zero Owner is the association.
@@ -118,19 +118,19 @@ func (e *Exit) check() error {
 }
 
 const (
-	domainBytesMax  = catalog.NameMax - len(domainSetting)
+	domainBytesMax  = catalog.NameMax - len(domainPrefix)
 	domainsPerOwner = 10 // that members add by themselves
 )
 
 // loadDomain is nil for a domain that is not ours.
 func loadDomain(v catalog.View, name string) (*Domain, error) {
-	d, _, err := load[Domain](v, domainSetting+name)
+	d, _, err := findSetting(v, domainSettings, name)
 	return d, err
 }
 
 // mainDomain is the oldest one of the association; empty: it has none.
 func mainDomain(v catalog.View) (string, error) {
-	all, err := loadAll[Domain](v, domainSetting)
+	all, err := domainSettings.List(v)
 	if err != nil {
 		return "", err
 	}
@@ -146,7 +146,7 @@ func (m *MTA) Domains(ctx context.Context) ([]*Domain, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := loadAll[Domain](v, domainSetting)
+	all, err := domainSettings.List(v)
 	if err != nil {
 		return nil, err
 	}
@@ -208,9 +208,9 @@ func (m *MTA) AddDomain(ctx context.Context, by people.Actor, text string, o Own
 		}
 		s, err := loadSecret(e.View)
 		if s == nil {
-			e.Set(secretSetting, record.Encode(new(secret(rand.Text()))), 0)
+			e.Set(secretSetting.Prefix, db.Encode(new(secret(rand.Text()))), 0)
 		}
-		e.Set(domainSetting+name, record.Encode(d), 0)
+		e.Set(domainSettings.Prefix+name, db.Encode(d), 0)
 		e.Note(o.entry(audit.MailDomainAdded, name, owner))
 		return err
 	})
@@ -220,7 +220,7 @@ func (m *MTA) mayClaim(ctx context.Context, v catalog.View, by people.Actor, nam
 	if !actsFor(v, by, o) {
 		return errNotAllowed
 	}
-	all, err := loadAll[Domain](v, domainSetting)
+	all, err := domainSettings.List(v)
 	if err != nil {
 		return err
 	}
@@ -241,7 +241,7 @@ func (m *MTA) editDomain(
 ) error {
 	name, _ = parseDomain(name)
 	return m.o.People.Amend(ctx, by, func(e *people.Amendment) error {
-		d, revision, err := load[Domain](e.View, domainSetting+name)
+		d, revision, err := findSetting(e.View, domainSettings, name)
 		if d == nil || !actsFor(e.View, by, d.Owner) {
 			return cmp.Or(err, ErrNotFound)
 		}
@@ -250,9 +250,9 @@ func (m *MTA) editDomain(
 		}
 		var value []byte
 		if action != audit.MailDomainRemoved {
-			value = record.Encode(d)
+			value = db.Encode(d)
 		}
-		e.Set(domainSetting+name, value, revision)
+		e.Set(domainSettings.Prefix+name, value, revision)
 		e.Note(d.Owner.entry(action, name, detail))
 		return nil
 	})
@@ -327,6 +327,6 @@ func (m *MTA) Policy(domain string) (mtasts.Policy, bool) {
 
 // InUse tells whether there is a domain, as far as this node knows.
 func (m *MTA) InUse() bool {
-	first, _, _ := m.o.Catalog.View().Settings(catalog.Page{Prefix: domainSetting, Max: 1}) // else it knows none
+	first, _, _ := m.o.Catalog.View().Settings(catalog.Page{Prefix: domainSettings.Prefix, Max: 1}) // else it knows none
 	return len(first) > 0
 }

@@ -14,6 +14,7 @@ import (
 	"grange/internal/mail/mailbox"
 	"grange/internal/mail/mailbox/filter"
 	"grange/internal/mail/mta/dsn"
+	"grange/internal/store/db"
 	"grange/internal/store/record"
 )
 
@@ -110,7 +111,7 @@ func (o Owner) groups() []string {
 func (m *MTA) addressGrant(v catalog.View, a *Address) people.Grant {
 	change := func(ctx context.Context, by people.Actor, edit func(catalog.View, *Address) error) error {
 		return m.o.People.Amend(ctx, by, func(e *people.Amendment) error {
-			now, revision, err := load[Address](e.View, addressSetting+addressKey(a.Address))
+			now, revision, err := findSetting(e.View, addressSettings, addressKey(a.Address))
 			if err != nil {
 				return err
 			}
@@ -120,7 +121,7 @@ func (m *MTA) addressGrant(v catalog.View, a *Address) people.Grant {
 			if err := edit(e.View, now); err != nil {
 				return err
 			}
-			e.Set(addressSetting+addressKey(a.Address), record.Encode(now), revision)
+			e.Set(addressSettings.Prefix+addressKey(a.Address), db.Encode(now), revision)
 			e.Note(now.Owner.entry(audit.MailAddressChanged, now.Address, now.recipients(m.Called(now.Owner))))
 			return nil
 		})

@@ -9,7 +9,7 @@ import (
 
 // HostedAddresses is for people.Options. Throwaway addresses identify nobody, and role addresses change hands.
 func HostedAddresses(v catalog.View) (*people.HostedAddresses, error) {
-	all, err := loadAll[Address](v, addressSetting)
+	all, err := addressSettings.List(v)
 	if err != nil {
 		return nil, err
 	}

@@ -16,7 +16,7 @@ import (
 	"grange/internal/identity/people"
 	"grange/internal/mail/message"
 	"grange/internal/mail/mta/dsn"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Limits say to how many recipients at other servers somebody may write, through all nodes together. One stolen
@@ -47,7 +47,7 @@ var itself = people.Actor{Name: "the mail server"}
 func limitsOf(v catalog.View, personID string) (Limits, error) {
 	l := Limits{Person: personID, PerHour: defaultPerHour, PerDay: defaultPerDay}
 	for _, whose := range []string{"", personID} {
-		set, _, err := load[Limits](v, limitsSetting+whose)
+		set, _, err := findSetting(v, limitsSettings, whose)
 		if err != nil {
 			return l, err
 		}
@@ -60,7 +60,7 @@ func limitsOf(v catalog.View, personID string) (Limits, error) {
 
 // AllLimits lists those for everybody, and then those of each person who has others or is stopped.
 func AllLimits(v catalog.View) ([]Limits, error) {
-	set, err := loadAll[Limits](v, limitsSetting)
+	set, err := limitsSettings.List(v)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func (m *MTA) ChangeLimits(ctx context.Context, by people.Actor, personID string
 	o := Owner{Person: personID}
 	err := m.o.People.Amend(ctx, by, func(e *people.Amendment) error {
 		name, errName := o.name(e.View)
-		old, revision, err := load[Limits](e.View, limitsSetting+personID)
+		old, revision, err := findSetting(e.View, limitsSettings, personID)
 		old = cmp.Or(old, &Limits{})
 		l := Limits{
 			Person: personID, PerHour: *cmp.Or(c.PerHour, &old.PerHour), PerDay: *cmp.Or(c.PerDay, &old.PerDay),
@@ -107,13 +107,13 @@ func (m *MTA) ChangeLimits(ctx context.Context, by people.Actor, personID string
 		if l.PerHour != old.PerHour || l.PerDay != old.PerDay {
 			e.Note(o.entry(audit.MailLimitsSet, cmp.Or(name, "*"), fmt.Sprint(l.PerHour, " / ", l.PerDay)))
 		}
-		e.Set(limitsSetting+personID, record.Encode(&l), revision)
+		e.Set(limitsSettings.Prefix+personID, db.Encode(&l), revision)
 		return cmp.Or(errName, err)
 	})
 	if err != nil || c.Stopped == nil || *c.Stopped || personID == "" {
 		return err
 	}
-	err = update(ctx, m, usagePartition, personID, func(u *usage) bool {
+	err = upsertRow(ctx, m, usagePartition, personID, func(u *usage) bool {
 		*u = usage{}
 		return true
 	})
@@ -200,7 +200,7 @@ func (m *MTA) charge(ctx context.Context, v catalog.View, sender, key string, re
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	within := false
-	err = update(ctx, m, usagePartition, key, func(u *usage) bool {
+	err = upsertRow(ctx, m, usagePartition, key, func(u *usage) bool {
 		u.Recent = append(u.Recent, sent...)
 		u.Recent = u.Recent[max(0, len(u.Recent)-recentMax):]
 		hourly, daily := u.add(m.o.Now(), recipients, 0)
@@ -246,7 +246,7 @@ func (m *MTA) countFailures(ctx context.Context, personID string, failed func(*u
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	storm := false
-	err := update(ctx, m, usagePartition, personID, func(u *usage) bool {
+	err := upsertRow(ctx, m, usagePartition, personID, func(u *usage) bool {
 		n := failed(u)
 		_, daily := u.add(m.o.Now(), 0, n)
 		storm = n > 0 && daily.Failed >= stormFailures && daily.Failed*stormShare >= daily.Sent

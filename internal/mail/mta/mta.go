@@ -46,20 +46,23 @@ import (
 	"grange/internal/mail/mta/queue"
 	"grange/internal/mail/mta/scan"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Bucket has the queue, the traces, and what is known of other servers.
 const Bucket = catalog.SystemBucket + "mta"
 
-// The settings.
 const (
-	settings       = catalog.PeopleSettings + "mta/"
-	domainSetting  = settings + "domain/"
-	addressSetting = settings + "address/"
-	ownedSetting   = settings + "owned/"
-	limitsSetting  = settings + "limits/"
-	secretSetting  = settings + "secret"
+	settingPrefix = catalog.PeopleSettings + "mta/"
+	domainPrefix  = settingPrefix + "domain/"
+	ownedSetting  = settingPrefix + "owned/" // the index of addresses by owner
+)
+
+var (
+	domainSettings  = db.Setting[Domain]{Prefix: domainPrefix}
+	addressSettings = db.Setting[Address]{Prefix: settingPrefix + "address/"}
+	limitsSettings  = db.Setting[Limits]{Prefix: settingPrefix + "limits/"} // by person; "" holds for everybody
+	secretSetting   = db.Setting[secret]{Prefix: settingPrefix + "secret"}
 )
 
 // ErrNotFound reports that there is no such domain, address or message, or that it is not the business of who asks.
@@ -136,23 +139,13 @@ func (m *MTA) warn(ctx context.Context, part string, err error) {
 	}
 }
 
-// load reads a setting and its revision; nil and 0 when there is none.
-func load[T any](v catalog.View, name string) (*T, uint64, error) {
-	one, revision, err := record.Setting[T](v, name)
-	if errors.Is(err, record.ErrNotFound) {
-		err = nil
+// findSetting returns a setting's value and revision, or nil and 0 if it does not exist.
+func findSetting[T any](v catalog.View, s db.Setting[T], key string) (*T, uint64, error) {
+	row, err := s.GetRow(v, key)
+	if errors.Is(err, db.ErrNotFound) {
+		return nil, 0, nil
 	}
-	return one, revision, err
-}
-
-// loadAll reads the settings whose names begin with a prefix.
-func loadAll[T any](v catalog.View, prefix string) (all []*T, err error) {
-	err = v.EachSetting(prefix, func(s catalog.Setting) error {
-		one, err := record.Decode[T](s.Value, s.Name)
-		all = append(all, one)
-		return err
-	})
-	return all, err
+	return row.Value, row.Revision, err
 }
 
 // secret is drawn with the first domain. It makes SRS addresses, and the keys of records about correspondents.
@@ -160,7 +153,7 @@ type secret []byte
 
 // loadSecret is empty as long as there never was a domain.
 func loadSecret(v catalog.View) (secret, error) {
-	s, _, err := load[secret](v, secretSetting)
+	s, _, err := findSetting(v, secretSetting, "")
 	if s == nil {
 		return nil, err
 	}

@@ -8,8 +8,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/index/item"
-	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // series is records that expire together. Each period has a partition, named by its first day.
@@ -58,53 +57,46 @@ func (m *MTA) expire(ctx context.Context) error {
 	return err
 }
 
-func (m *MTA) items(ctx context.Context, partition string) (record.Partition, error) {
-	b, err := m.o.Store.SystemBucket(ctx, Bucket)
-	return record.Partition{Store: m.o.Store, Bucket: b, Key: partition}, err
+// partition returns a partition of Bucket. Each holds rows of one type, under keys without a prefix.
+func (m *MTA) partition(ctx context.Context, name string) (db.Partition, error) {
+	return db.SystemPartition(ctx, m.o.Store, Bucket, name)
 }
 
-// read gives a record and its revision; the zero value and 0 if there is none.
-func read[T any](ctx context.Context, m *MTA, partition, key string) (*T, uint64, error) {
-	p, err := m.items(ctx, partition)
+// readRow returns a row, or the zero value if it does not exist.
+func readRow[T any](ctx context.Context, m *MTA, partition, key string) (*T, error) {
+	p, err := m.partition(ctx, partition)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	one, revision, err := record.Read[T](ctx, p, key)
-	if errors.Is(err, record.ErrNotFound) {
-		return new(T), 0, nil
+	value, err := db.Table[T]{}.Get(ctx, p, key)
+	if errors.Is(err, db.ErrNotFound) {
+		return new(T), nil
 	}
-	return one, revision, err
+	return value, err
 }
 
-// update writes what change makes of a record, if it returns true. It is called again when others came before.
-func update[T any](ctx context.Context, m *MTA, partition, key string, change func(*T) bool) error {
-	p, err := m.items(ctx, partition)
-	if err != nil {
-		return err
-	}
-	for {
-		one, revision, err := read[T](ctx, m, partition, key)
-		if err != nil || !change(one) {
-			return err
-		}
-		if err := p.Change(ctx, record.Put(key, one, record.AsRead(revision))); !errors.Is(err, store.ErrPrecondition) {
-			return err
-		}
-	}
-}
-
-// sweep visits the records of a partition, and deletes those for which visit returns true.
-func sweep[T any](ctx context.Context, m *MTA, partition string, visit func(key string, one *T) bool) error {
-	p, err := m.items(ctx, partition)
+// upsertRow is db.Table.Upsert. The row is written if change returns true.
+func upsertRow[T any](ctx context.Context, m *MTA, partition, key string, change func(*T) bool) error {
+	p, err := m.partition(ctx, partition)
 	if err != nil {
 		return err
 	}
-	return record.Each(ctx, p, "", func(key string, one *T) error {
-		if !visit(key, one) {
-			return nil
+	_, err = db.Table[T]{}.Upsert(ctx, p, key, func(value *T, _ bool) error {
+		if !change(value) {
+			return db.SkipWrite
 		}
-		return p.Change(ctx, store.ItemWrite{Key: key, Deleted: true})
+		return nil
 	})
+	return err
+}
+
+// deleteRows is db.Table.DeleteWhere.
+func deleteRows[T any](ctx context.Context, m *MTA, partition string, match func(key string, value *T) bool) error {
+	p, err := m.partition(ctx, partition)
+	if err != nil {
+		return err
+	}
+	return db.Table[T]{}.DeleteWhere(ctx, p, match)
 }
 
 // counters are a record of numbers that all nodes add to.
@@ -141,7 +133,7 @@ func (m *MTA) count(s series, key, name string, n int64) {
 func (m *MTA) sum(ctx context.Context, s series, key string) (counters, error) {
 	total := counters{}
 	for _, partition := range s.all(m.o.Now()) {
-		c, _, err := read[counters](ctx, m, partition, key)
+		c, err := readRow[counters](ctx, m, partition, key)
 		if err != nil {
 			return nil, err
 		}
@@ -165,10 +157,10 @@ func (m *MTA) flush(ctx context.Context) error {
 	b.mu.Unlock()
 
 	for partition, writes := range m.traceWrites(events) {
-		p, err := m.items(ctx, partition)
+		p, err := m.partition(ctx, partition)
 		for some := range slices.Chunk(writes, 200) {
 			if err == nil {
-				err = p.Change(ctx, some...)
+				err = p.Commit(ctx, some...)
 			}
 		}
 		if err != nil {
@@ -176,7 +168,7 @@ func (m *MTA) flush(ctx context.Context) error {
 		}
 	}
 	for c, n := range counts {
-		err := update(ctx, m, c.partition, c.key, func(all *counters) bool {
+		err := upsertRow(ctx, m, c.partition, c.key, func(all *counters) bool {
 			if *all == nil {
 				*all = counters{}
 			}

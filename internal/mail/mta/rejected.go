@@ -28,7 +28,7 @@ func (m *MTA) keepRejected(ctx context.Context, t *transitMessage, all []recipie
 			continue
 		}
 		room := false
-		err := update(ctx, m, today, to.Mailbox.id(), func(kept *int) bool {
+		err := upsertRow(ctx, m, today, to.Mailbox.id(), func(kept *int) bool {
 			*kept++
 			room = *kept <= rejectedPerDay
 			return room

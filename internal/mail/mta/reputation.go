@@ -68,7 +68,8 @@ func (m *MTA) greylist(ctx context.Context, e *Envelope, s secret, j *judgement)
 	defer cancel()
 	now, key := m.o.Now(), s.hash("greylist", cmp.Or(j.Authenticated, networkOf(e.Client)), domainOf(e.From), e.To[0])
 	for _, partition := range greylisted.all(now) {
-		switch first, _, err := read[time.Time](ctx, m, partition, key); {
+		first, err := readRow[time.Time](ctx, m, partition, key)
+		switch {
 		case err != nil:
 			return err
 		case first.IsZero():
@@ -81,7 +82,7 @@ func (m *MTA) greylist(ctx context.Context, e *Envelope, s secret, j *judgement)
 	if !m.strangers.Allow() {
 		return nil // a flood must not lock out honest senders, whom we could not remember
 	}
-	return cmp.Or(update(ctx, m, greylisted.at(now), key, func(first *time.Time) bool {
+	return cmp.Or(upsertRow(ctx, m, greylisted.at(now), key, func(first *time.Time) bool {
 		*first = now
 		return true
 	}), error(errGreylisted))

@@ -75,7 +75,7 @@ type duty struct {
 // chores are done once an hour by one node, and each time while it knows of a problem.
 func (m *MTA) chores(ctx context.Context) error {
 	now, due := m.o.Now(), false
-	err := update(ctx, m, "chores", "duty", func(d *duty) bool {
+	err := upsertRow(ctx, m, "chores", "duty", func(d *duty) bool {
 		since, known := now.Sub(d.Last).Abs(), m.problems.Load()
 		if due = since >= time.Hour || known == nil || len(*known) > 0; d.Node != m.o.Node {
 			due = since >= 2*time.Hour
@@ -99,8 +99,8 @@ func (m *MTA) chores(ctx context.Context) error {
 		err = errors.Join(err, failure)
 	}
 	return errors.Join(err, m.expire(ctx), m.queue.Tidy(ctx), m.removeOrphans(ctx),
-		sweep(ctx, m, policyPartition, func(_ string, c *mtasts.Cached) bool { return c.Expired(now) }),
-		sweep(ctx, m, usagePartition, func(_ string, u *usage) bool {
+		deleteRows(ctx, m, policyPartition, func(_ string, c *mtasts.Cached) bool { return c.Expired(now) }),
+		deleteRows(ctx, m, usagePartition, func(_ string, u *usage) bool {
 			return !slices.ContainsFunc(u.Periods, func(p period) bool { return now.Sub(p.Start) < 7*day })
 		}), m.sendTLSReports(ctx))
 }

@@ -23,7 +23,7 @@ const policyPartition = "mta-sts"
 
 // policyOf is nil for a domain without a policy.
 func (m *MTA) policyOf(ctx context.Context, domain string) (p *mtasts.Policy, err error) {
-	known, _, err := read[mtasts.Cached](ctx, m, policyPartition, domain)
+	known, err := readRow[mtasts.Cached](ctx, m, policyPartition, domain)
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +35,7 @@ func (m *MTA) policyOf(ctx context.Context, domain string) (p *mtasts.Policy, er
 		p = &now.Policy
 	}
 	if failure != nil || now != nil && now != known {
-		err = update(ctx, m, policyPartition, domain, func(c *mtasts.Cached) bool {
+		err = upsertRow(ctx, m, policyPartition, domain, func(c *mtasts.Cached) bool {
 			if c.Failed = m.o.Now(); failure == nil {
 				*c = *now
 			}
@@ -67,7 +67,7 @@ func (m *MTA) sendTLSReports(ctx context.Context) (err error) {
 	ours, err := mainDomain(m.o.Catalog.View())
 	for ago := 1; ago < tlsSessions.keep && ours != ""; ago++ {
 		start := m.o.Now().UTC().Truncate(day).AddDate(0, 0, -ago)
-		err = errors.Join(err, sweep(ctx, m, tlsSessions.at(start), func(domain string, c *counters) bool {
+		err = errors.Join(err, deleteRows(ctx, m, tlsSessions.at(start), func(domain string, c *counters) bool {
 			r := tlsrpt.Report{
 				Organization: ours, Contact: "postmaster@" + ours, ID: start.Format("20060102.") + domain + "@" + ours,
 			}

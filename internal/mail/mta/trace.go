@@ -13,7 +13,7 @@ import (
 	"grange/internal/lib/phrase"
 	"grange/internal/mail/mta/dsn"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Step is something that happens to a message.
@@ -138,6 +138,9 @@ func tracePartition(id string) (string, bool) {
 	return traces.at(time.UnixMilli(ms)), err == nil
 }
 
+// traceTable holds events under the id of their message, a slash and a unique suffix.
+var traceTable = db.Table[[]Event]{}
+
 // traceWrites makes one record of the events of each message, by partition.
 func (m *MTA) traceWrites(events []Event) map[string][]store.ItemWrite {
 	byID, writes := map[string][]Event{}, map[string][]store.ItemWrite{}
@@ -147,7 +150,7 @@ func (m *MTA) traceWrites(events []Event) map[string][]store.ItemWrite {
 	for id, all := range byID {
 		partition, _ := tracePartition(id)
 		for some := range slices.Chunk(all, 20) {
-			writes[partition] = append(writes[partition], record.Put(id+"/"+m.newID(), &some, item.Condition{}))
+			writes[partition] = append(writes[partition], traceTable.Write(id+"/"+m.newID(), &some, item.Condition{}))
 		}
 	}
 	return writes
@@ -157,11 +160,11 @@ func (m *MTA) traceWrites(events []Event) map[string][]store.ItemWrite {
 const eventsMax = 5000
 
 func (m *MTA) findEvents(ctx context.Context, partition, prefix string, want func(Event) bool) (all []Event, _ error) {
-	p, err := m.items(ctx, partition)
+	p, err := m.partition(ctx, partition)
 	if err != nil {
 		return nil, err
 	}
-	err = record.Each(ctx, p, prefix, func(_ string, some *[]Event) error {
+	err = traceTable.Scan(ctx, p, prefix, func(_ string, some *[]Event) error {
 		for _, e := range *some {
 			if len(all) < eventsMax && want(e) {
 				all = append(all, e)
@@ -213,16 +216,16 @@ func (m *MTA) Recent(ctx context.Context, limit int) (all []Event, err error) {
 	}
 	limit = min(max(limit, 1), eventsMax)
 	for _, partition := range traces.all(m.o.Now()) {
-		p, err := m.items(ctx, partition)
+		p, err := m.partition(ctx, partition)
 		if err != nil {
 			return nil, err
 		}
-		_, records, _, err := record.Latest[[]Event](ctx, p, "", limit-len(all))
+		rows, _, err := traceTable.Page(ctx, p, db.Query{Reverse: true, Limit: limit - len(all)})
 		if err != nil {
 			return nil, err
 		}
-		for _, some := range records {
-			all = append(all, *some...)
+		for _, row := range rows {
+			all = append(all, *row.Value...)
 		}
 		if len(all) >= limit {
 			break

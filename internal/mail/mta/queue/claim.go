@@ -10,7 +10,6 @@ import (
 	"grange/internal/cluster/index/item"
 	"grange/internal/lib/panics"
 	"grange/internal/store"
-	"grange/internal/store/record"
 )
 
 const (
@@ -94,7 +93,7 @@ func (c *Claim[Job]) Split(ctx context.Context, name, share string, j Job, after
 	e := c.Entry
 	e.Key, e.Share, e.Job, e.Token, e.Due = c.Key+"/"+name, share, j, "", c.q.o.Now().Add(after)
 	// The content is kept as long as the claimed entry is there: so that is written, too.
-	return c.change(ctx, write, func(*Entry[Job]) {}, record.Put(e.Key, &e, item.Condition{}))
+	return c.change(ctx, write, func(*Entry[Job]) {}, c.q.entries().Write(e.Key, &e, item.Condition{}))
 }
 
 // Fence succeeds only if a majority confirms that nobody else has claimed the entry. Nobody will for so long.

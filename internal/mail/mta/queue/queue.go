@@ -20,7 +20,7 @@ import (
 	"grange/internal/lib/seal"
 	"grange/internal/mail/message"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // ErrLost reports that another node has taken the entry, or that it was removed.
@@ -29,7 +29,6 @@ var ErrLost = errors.New("queue: the claim was lost")
 const (
 	partition     = "queue"
 	entryPrefix   = "entry/"
-	oncePrefix    = "once/"
 	contentPrefix = "queue/"
 
 	// onceFor is how long an idempotency key is remembered: longer than senders try again.
@@ -95,9 +94,17 @@ func New[Job any](o Options[Job]) *Queue[Job] {
 	return q
 }
 
-func (q *Queue[Job]) items(ctx context.Context) (record.Partition, error) {
-	b, err := q.o.Store.SystemBucket(ctx, q.o.Bucket)
-	return record.Partition{Store: q.o.Store, Bucket: b, Key: partition}, err
+func (q *Queue[Job]) items(ctx context.Context) (db.Partition, error) {
+	return db.SystemPartition(ctx, q.o.Store, q.o.Bucket, partition)
+}
+
+// entries has no prefix, since Entry.Key is stored and includes entryPrefix.
+func (*Queue[Job]) entries() db.Table[Entry[Job]] { return db.Table[Entry[Job]]{} }
+
+// idempotencyKeys holds when each key was used.
+var idempotencyKeys = db.Table[time.Time]{
+	Prefix:  "once/",
+	Expired: func(used *time.Time, now time.Time) bool { return now.Sub(*used) >= onceFor },
 }
 
 // Add stores a message under a new id, with all its entries or none. With an idempotency key that was used before, it
@@ -108,26 +115,30 @@ func (q *Queue[Job]) Add(ctx context.Context, id, once string, content message.C
 		return err
 	}
 	key, now := seal.NewKey(), q.o.Now()
-	_, err = p.Store.PutObject(ctx, p.Bucket, store.PutOptions{
+	staged, err := p.Store.StageObject(ctx, p.Bucket, store.PutOptions{
 		Key: contentPrefix + id, Body: message.Reader(content), Size: content.Size(),
 		Encryption: store.Encryption{Customer: &key},
 	})
 	if err != nil {
-		return err
+		return fmt.Errorf("store content: %w", err)
 	}
+	defer staged.Close()
 	var writes []store.ItemWrite
 	if once != "" {
-		writes = append(writes, record.Put(oncePrefix+once, &now, record.AsRead(0)))
+		writes = append(writes, idempotencyKeys.Write(once, &now, db.IfRevision(0)))
 	}
 	for i, e := range entries {
 		e.Key, e.Message = fmt.Sprint(entryPrefix, id, "/", i), id
 		e.Size, e.ContentKey, e.Created, e.Due = content.Size(), key[:], now, now
-		writes = append(writes, record.Put(e.Key, e, record.AsRead(0)))
+		writes = append(writes, q.entries().Write(e.Key, e, db.IfRevision(0)))
 	}
-	if err := p.Change(ctx, writes...); !errors.Is(err, store.ErrPrecondition) {
-		return err
+	_, err = p.Store.ChangeItems(ctx, p.Bucket, store.ItemChange{
+		Partition: p.Key, Writes: writes, Objects: []*store.StagedObject{staged},
+	})
+	if _, repeated := errors.AsType[*store.ConditionError](err); err != nil && !repeated {
+		return fmt.Errorf("commit entries: %w", err)
 	}
-	return nil // Tidy removes the content, whose key nobody has
+	return nil // after a repetition Tidy removes the content, whose key nobody has
 }
 
 // Each visits the entries of a message, or of all if the id is empty, in the order of the ids.
@@ -139,7 +150,7 @@ func (q *Queue[Job]) Each(ctx context.Context, id string, visit func(*Entry[Job]
 	if id != "" {
 		id += "/"
 	}
-	return record.Each(ctx, p, entryPrefix+id, func(_ string, e *Entry[Job]) error { return visit(e) })
+	return q.entries().Scan(ctx, p, entryPrefix+id, func(_ string, e *Entry[Job]) error { return visit(e) })
 }
 
 // action is what update does with an entry.
@@ -160,29 +171,29 @@ func (q *Queue[Job]) update(
 	if err != nil {
 		return err
 	}
-	for {
-		e, revision, err := record.Read[Entry[Job]](ctx, p, key)
-		if errors.Is(err, record.ErrNotFound) {
+	// Not Table.Update, which skips a write that changes no byte: Fence and Split need the condition checked.
+	return db.Retry(ctx, func() error {
+		row, err := q.entries().GetRow(ctx, p, key)
+		if errors.Is(err, db.ErrNotFound) {
 			return ErrLost
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
-		w := store.ItemWrite{Key: key, Condition: record.AsRead(revision)}
-		switch decide(e) {
+		changed := row.Value
+		switch decide(changed) {
 		case leave:
 			return ErrLost
-		case write:
-			w.Data = record.Encode(e)
 		case remove:
-			w.Deleted = true
+			changed = nil
+		case write:
 		}
-		if err = p.Change(ctx, append(more, w)...); err == nil && w.Deleted {
-			_ = q.dropContent(ctx, p, e.Message) // else Tidy does
+		err = p.Commit(ctx, append(more, q.entries().Write(key, changed, db.IfRevision(row.Revision)))...)
+		if err == nil && changed == nil {
+			_ = q.dropContent(ctx, p, row.Value.Message) // else Tidy does
 		}
-		if !errors.Is(err, store.ErrPrecondition) {
-			return err
-		}
-	}
+		return err
+	})
 }
 
 // Hurry makes an entry due now. It is ErrLost for one that is being tried.
@@ -202,7 +213,7 @@ func (q *Queue[Job]) Drop(ctx context.Context, key string) error {
 }
 
 // dropContent deletes the content of a message that has no entry.
-func (q *Queue[Job]) dropContent(ctx context.Context, p record.Partition, id string) error {
+func (q *Queue[Job]) dropContent(ctx context.Context, p db.Partition, id string) error {
 	left, err := p.Store.ItemRevisions(ctx, p.Bucket,
 		item.Range{Partition: partition, Span: item.WithPrefix(entryPrefix + id + "/"), Limit: item.WritesMax})
 	if err == nil && len(left.Items) == 0 && !left.More {
@@ -229,12 +240,7 @@ func (q *Queue[Job]) Tidy(ctx context.Context) error {
 		}
 		o.After, more = page.Next, page.Truncated
 	}
-	return record.Each(ctx, p, oncePrefix, func(key string, used *time.Time) error {
-		if q.o.Now().Sub(*used) < onceFor {
-			return nil
-		}
-		return p.Change(ctx, store.ItemWrite{Key: key, Deleted: true})
-	})
+	return idempotencyKeys.DeleteExpired(ctx, p, q.o.Now())
 }
 
 // Open reads the message of an entry.

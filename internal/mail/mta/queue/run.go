@@ -10,7 +10,7 @@ import (
 	"grange/internal/cluster/index/item"
 	"grange/internal/lib/panics"
 	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
@@ -224,7 +224,7 @@ func (q *Queue[Job]) learn(changed []store.Item) (failure error) {
 		if last.Deleted {
 			continue
 		}
-		e, err := record.Decode[Entry[struct{}]](last.Data, i.Key)
+		e, err := db.Decode[Entry[struct{}]](last.Data, i.Key)
 		if err != nil {
 			failure = err
 			continue
