@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"grange/internal/calendar/ical"
-	"grange/internal/cluster/index/item"
 	"grange/internal/store"
+	"grange/internal/store/db"
 )
 
 // Collection is a calendar, an address book or an inbox as somebody may use it, while her Home is open. Its fields are
@@ -194,10 +194,7 @@ func (c *Collection) Quota(ctx context.Context) (used, limit int64, err error) {
 	if err != nil {
 		return 0, 0, err
 	}
-	found, err := a.items.Store.ItemPartitions(ctx, a.items.Bucket, item.Partitions{Limit: 10})
-	for _, p := range found.Partitions {
-		used += p.Bytes
-	}
+	used, err = db.StoredBytes(ctx, a.items.Store, a.items.Bucket)
 	return used, a.items.Store.Room(ctx, a.items.Bucket), err
 }
 

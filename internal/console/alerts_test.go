@@ -11,7 +11,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/ops/alert"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 	"grange/internal/store/storetest"
 )
 
@@ -51,7 +51,7 @@ func TestATargetOfAlertsIsAddedTriedAndRemoved(t *testing.T) {
 	} {
 		e.Round, e.Began, e.Confirmed = 1, began, true
 		_, err := w.parts.Catalog.SetSetting(t.Context(), catalog.SettingChange{
-			Name: catalog.AlertSettings + "entry/" + e.Finding.Kind, Value: record.Encode(&e),
+			Name: catalog.AlertSettings + "entry/" + e.Finding.Kind, Value: db.Encode(&e),
 		})
 		w.must(err)
 		b.want("a trouble", b.get("/alerts"), 200, "/alerts", want)

@@ -8,11 +8,13 @@ import (
 	"fmt"
 	"html"
 	"strings"
+	"sync"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"grange/internal/association"
 	"grange/internal/calendar"
-	"grange/internal/store/record"
 )
 
 // Operations is what everybody may know of how the machines have done.
@@ -73,7 +75,8 @@ func (a *affairs) countFigures(ctx context.Context) (p figuresPage, err error) {
 // figuresCache has the register and a year of events read once a minute for each language, however many strangers ask,
 // and whether or not they wait for the answer.
 type figuresCache struct {
-	turns   record.Turns[struct{}]
+	setUp   sync.Once
+	busy    *semaphore.Weighted       // guards counted; unlike a mutex, it lets a client that hangs up stop waiting
 	counted map[string]countedFigures // by language
 }
 
@@ -87,21 +90,22 @@ func (f *figuresCache) get(
 	ctx context.Context, language, settings string, now time.Time, count func(context.Context) (figuresPage, error),
 ) (p figuresPage, err error) {
 	const lasts, patience = time.Minute, 20 * time.Second
-	err = f.turns.Do(ctx, struct{}{}, func() (err error) {
-		if known := f.counted[language]; known.settings == settings && now.Sub(known.at).Abs() < lasts {
-			p = known.page
-			return nil
-		}
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
-		defer cancel()
-		if f.counted == nil {
-			f.counted = map[string]countedFigures{}
-		}
-		if p, err = count(ctx); err == nil {
-			f.counted[language] = countedFigures{p, settings, now}
-		}
-		return err
+	f.setUp.Do(func() {
+		f.busy = semaphore.NewWeighted(1)
+		f.counted = map[string]countedFigures{}
 	})
+	if err := f.busy.Acquire(ctx, 1); err != nil {
+		return p, err
+	}
+	defer f.busy.Release(1)
+	if known := f.counted[language]; known.settings == settings && now.Sub(known.at).Abs() < lasts {
+		return known.page, nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+	defer cancel()
+	if p, err = count(ctx); err == nil {
+		f.counted[language] = countedFigures{p, settings, now}
+	}
 	return p, err
 }
 

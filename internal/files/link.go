@@ -16,7 +16,6 @@ import (
 	"unicode/utf8"
 
 	"grange/internal/cluster/catalog"
-	"grange/internal/cluster/index/item"
 	"grange/internal/cluster/index/object"
 	"grange/internal/identity/people"
 	"grange/internal/lib/id"
@@ -326,26 +325,17 @@ func (f *Files) openAsMaker(ctx context.Context, l *Link, r Request) (*Tree, *pe
 // Tidy forgets links that have ended, and those into buckets that are gone.
 func (f *Files) Tidy(ctx context.Context) error {
 	b := f.o.Store.RememberedBucket(linksBucket)
-	for q := (item.Partitions{Limit: item.PageMax}); b != nil; {
-		page, err := f.o.Store.ItemPartitions(ctx, b, q)
-		if err != nil || len(page.Partitions) == 0 {
-			return err
-		}
-		v, err := f.o.Store.Catalog(ctx) // newer than the page
+	if b == nil {
+		return nil
+	}
+	return db.EachPartition(ctx, f.o.Store, b, "", func(links db.Partition) error {
+		v, err := f.o.Store.Catalog(ctx) // newer than the partition, so it knows the bucket that the links lead into
 		if err != nil {
 			return err
 		}
-		for _, partition := range page.Partitions {
-			all := db.Partition{Store: f.o.Store, Bucket: b, Key: partition.Key}
-			err := storedLinks.DeleteWhere(ctx, all, func(_ string, l *Link) bool {
-				_, err := v.Bucket(l.Bucket)
-				return errors.Is(err, catalog.ErrNotFound) || !f.o.Now().Before(l.Ends)
-			})
-			if err != nil {
-				return err
-			}
-			q.Span.From = partition.Key + "\x00"
-		}
-	}
-	return nil
+		return storedLinks.DeleteWhere(ctx, links, func(_ string, l *Link) bool {
+			_, err := v.Bucket(l.Bucket)
+			return errors.Is(err, catalog.ErrNotFound) || !f.o.Now().Before(l.Ends)
+		})
+	})
 }

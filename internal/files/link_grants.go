@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"grange/internal/cluster/catalog"
-	"grange/internal/cluster/index/item"
 	"grange/internal/identity/people"
 	"grange/internal/lib/id"
 	"grange/internal/store"
@@ -31,25 +30,22 @@ func (f *Files) linkGrants(ctx context.Context, p *people.Person) (all []people.
 	for _, g := range groups {
 		groupOf[g.Account] = g.ID
 	}
-	for q := (item.Partitions{Limit: item.PageMax}); ; {
-		page, err := f.o.Store.ItemPartitions(ctx, links, q)
-		if err != nil || len(page.Partitions) == 0 {
-			return all, err
-		}
+	err = db.EachPartition(ctx, f.o.Store, links, "", func(ofBucket db.Partition) error {
 		v, err := f.o.Store.Catalog(ctx)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		for _, partition := range page.Partitions {
-			q.Span.From = partition.Key + "\x00"
-			ofBucket := db.Partition{Store: f.o.Store, Bucket: links, Key: partition.Key}
-			found, err := f.linkGrantsIn(ctx, v, ofBucket, p, groupOf)
-			if err != nil {
-				return nil, fmt.Errorf("list the links into bucket %s: %w", partition.Key, err)
-			}
-			all = append(all, found...)
+		found, err := f.linkGrantsIn(ctx, v, ofBucket, p, groupOf)
+		if err != nil {
+			return fmt.Errorf("list the links into bucket %s: %w", ofBucket.Key, err)
 		}
+		all = append(all, found...)
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
+	return all, nil
 }
 
 func (f *Files) linkGrantsIn(

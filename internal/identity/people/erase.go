@@ -37,11 +37,11 @@ func (s *People) Erase(ctx context.Context, by Actor, personID string) error {
 	if err != nil {
 		return err
 	}
-	b, err := s.o.Store.SystemBucket(ctx, Bucket)
+	items, err := s.itemsOf(ctx, p.ID)
 	if err != nil {
 		return err
 	}
-	if err := s.o.Store.DeleteItems(ctx, b, personPartition(p.ID)); err != nil {
+	if err := items.DeleteAll(ctx); err != nil {
 		return err
 	}
 	return s.eraseAccount(ctx, p)

@@ -88,13 +88,13 @@ func (m *MTA) forwardGrants(ctx context.Context, p *people.Person) (all []people
 		if err != nil {
 			return nil, err
 		}
-		forwards, err := filter.Forwards(ctx, record.Partition(settings))
+		forwards, err := filter.Forwards(ctx, settings)
 		if err != nil {
 			return nil, err
 		}
 		for _, f := range forwards {
 			if o.Person == p.ID || f.Issuer == p.ID {
-				all = append(all, m.ruleGrant(v, o, record.Partition(settings), f))
+				all = append(all, m.ruleGrant(v, o, settings, f))
 			}
 		}
 	}
@@ -151,7 +151,7 @@ func (m *MTA) addressGrant(v catalog.View, a *Address) people.Grant {
 	return g
 }
 
-func (m *MTA) ruleGrant(v catalog.View, o Owner, settings record.Partition, f filter.Forward) people.Grant {
+func (m *MTA) ruleGrant(v catalog.View, o Owner, settings db.Partition, f filter.Forward) people.Grant {
 	g := people.Grant{
 		Kind: people.GrantForward, ID: o.id() + " " + f.To, Name: m.Called(o) + " → " + f.To, Groups: o.groups(),
 		Lapsed: !ruleHolds(v, o, f.Issuer),

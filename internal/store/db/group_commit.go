@@ -89,7 +89,7 @@ func (g *groupCommit) attempt(ctx context.Context) (again bool, err error) {
 		p = p.WithoutQuota()
 	}
 	writes := itemWrites(b.writes, map[string]uint64{c.RootKey: root})
-	change := store.ItemChange{Partition: p.Key, Writes: writes, Objects: b.objects}
+	change := p.change(writes, b.objects...)
 	g.revision, err = p.Store.ChangeItems(ctx, p.Bucket, change)
 	switch {
 	case err == nil && c.Committed != nil:
@@ -152,7 +152,7 @@ func (g *groupCommit) noteLoss(ctx context.Context, p Partition, lease uint64) {
 	}
 	// On failure, the next attempt finds another node's lease, or the store's error.
 	take := store.ItemWrite{Key: c.LeaseKey, Data: c.LeaseValue, Condition: IfRevision(0)}
-	change := store.ItemChange{Partition: p.Key, Writes: []store.ItemWrite{take}}
+	change := p.change([]store.ItemWrite{take})
 	g.ownLease, _ = p.Store.ChangeItems(ctx, p.WithoutQuota().Bucket, change)
 }
 

@@ -56,13 +56,30 @@ func SystemPartition(ctx context.Context, s *store.Store, bucket, key string) (P
 func EachPartition(
 	ctx context.Context, s *store.Store, b *catalog.Bucket, prefix string, visit func(Partition) error,
 ) error {
+	return listPartitions(ctx, s, b, prefix, func(key string, _ int64) error {
+		return visit(Partition{Store: s, Bucket: b, Key: key})
+	})
+}
+
+// StoredBytes returns how many bytes the rows in all partitions of a bucket take.
+func StoredBytes(ctx context.Context, s *store.Store, b *catalog.Bucket) (total int64, err error) {
+	err = listPartitions(ctx, s, b, "", func(_ string, bytes int64) error {
+		total += bytes
+		return nil
+	})
+	return total, err
+}
+
+func listPartitions(
+	ctx context.Context, s *store.Store, b *catalog.Bucket, prefix string, visit func(key string, bytes int64) error,
+) error {
 	for span := item.WithPrefix(prefix); ; {
 		page, err := s.ItemPartitions(ctx, b, item.Partitions{Span: span, Limit: scanPageSize})
 		if err != nil {
 			return fmt.Errorf("list the partitions of %s: %w", b.Name, err)
 		}
 		for _, found := range page.Partitions {
-			if err := visit(Partition{Store: s, Bucket: b, Key: found.Key}); err != nil {
+			if err := visit(found.Key, found.Bytes); err != nil {
 				return err
 			}
 		}
@@ -86,8 +103,8 @@ func (p Partition) reader() store.ItemReader {
 	return store.ItemReader{Opener: store.Opener{Account: p.Bucket.Account}}
 }
 
-func (p Partition) change(writes []store.ItemWrite) store.ItemChange {
-	return store.ItemChange{Partition: p.Key, Writes: writes, Account: p.Bucket.Account}
+func (p Partition) change(writes []store.ItemWrite, objects ...*store.StagedObject) store.ItemChange {
+	return store.ItemChange{Partition: p.Key, Writes: writes, Objects: objects, Account: p.Bucket.Account}
 }
 
 // WithoutQuota returns the partition with quota checks off, for writes that an account over its quota must still make.

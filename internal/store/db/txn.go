@@ -181,7 +181,7 @@ func Transact(ctx context.Context, p Partition, f func(*Txn) error) error {
 		if tx.skipQuota {
 			p = p.WithoutQuota()
 		}
-		change := store.ItemChange{Partition: p.Key, Writes: itemWrites(tx.writes, tx.revisions), Objects: tx.objects}
+		change := p.change(itemWrites(tx.writes, tx.revisions), tx.objects...)
 		revision, err = p.Store.ChangeItems(ctx, p.Bucket, change)
 		return errors.Is(err, store.ErrPrecondition), err
 	})

@@ -60,7 +60,8 @@ func Create(ctx context.Context, c Catalog, name string, accounts []id.Account) 
 // Change changes a key by what f does with it, which may be called again when others change the key at the same time.
 // The change holds on every node when Change returns.
 func Change(ctx context.Context, c Catalog, name string, f func(*Key) error) (*Key, error) {
-	for {
+	const maxAttempts = 100 // each one waits for the catalog twice, so they need no pause
+	for attempt := 1; ; attempt++ {
 		v, err := c.Read(ctx)
 		if err != nil {
 			return nil, err
@@ -79,7 +80,7 @@ func Change(ctx context.Context, c Catalog, name string, f func(*Key) error) (*K
 			Name: catalog.KeySettings + name, Value: k.encode(),
 			Expected: &revision,
 		})
-		if !errors.Is(err, catalog.ErrConflict) {
+		if !errors.Is(err, catalog.ErrConflict) || attempt == maxAttempts {
 			return k, err
 		}
 	}

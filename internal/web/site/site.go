@@ -321,7 +321,7 @@ func (s *Sites) deleteIf(ctx context.Context, name string, check func(*Site) err
 	if err := s.o.Store.DeleteVersions(ctx, one.Bucket); err != nil {
 		return err
 	}
-	if err := s.o.Store.DeleteItems(ctx, one.Bucket, releases); err != nil {
+	if err := releasesOf(s.o.Store, one.Bucket).DeleteAll(ctx); err != nil {
 		return err
 	}
 	return s.o.Store.DeleteBucket(ctx, one.Bucket)

@@ -8,7 +8,6 @@ import (
 
 	"grange/internal/mail/mailbox"
 	"grange/internal/mail/message"
-	"grange/internal/store/record"
 )
 
 // Arrival is a message for one mailbox.
@@ -49,7 +48,7 @@ func (f *Filter) Apply(ctx context.Context, a *Arrival) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
-	s, _, err := readOrZero[Settings](ctx, record.Partition(items), settingsKey)
+	s, err := readSettings(ctx, items)
 	if err != nil {
 		return Outcome{}, err
 	}
@@ -76,7 +75,7 @@ func (f *Filter) Apply(ctx context.Context, a *Arrival) (Outcome, error) {
 		p.answer = s.Vacation.answerAt(f.now(), h)
 	}
 	if p.answer != nil && p.answer.isDue(a, h) {
-		if err := f.reply(ctx, record.Partition(items), a, h, p.answer); err != nil {
+		if err := f.reply(ctx, items, a, h, p.answer); err != nil {
 			p.Trouble = err
 		}
 	}

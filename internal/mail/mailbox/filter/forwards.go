@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"grange/internal/mail/mailbox"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Forward is a way by which the settings of a mailbox send its mail on.
@@ -61,8 +61,8 @@ func (s *Settings) setIssuer(f Forward, personID string) {
 }
 
 // Forwards lists those in the settings of a mailbox.
-func Forwards(ctx context.Context, settings record.Partition) ([]Forward, error) {
-	s, _, err := readOrZero[Settings](ctx, settings, settingsKey)
+func Forwards(ctx context.Context, settings db.Partition) ([]Forward, error) {
+	s, err := readSettings(ctx, settings)
 	if err != nil {
 		return nil, err
 	}
@@ -71,8 +71,8 @@ func Forwards(ctx context.Context, settings record.Partition) ([]Forward, error)
 
 // EndForward takes the address out of all rules, and drops those that did nothing else. A script is deactivated, and
 // kept.
-func EndForward(ctx context.Context, settings record.Partition, f Forward) error {
-	return update(ctx, settings, settingsKey, func(s *Settings) error {
+func EndForward(ctx context.Context, settings db.Partition, f Forward) error {
+	return updateSettings(ctx, settings, func(s *Settings) error {
 		if f.To == "" {
 			s.Active, s.ScriptIssuer = "", ""
 			return nil
@@ -89,8 +89,8 @@ func EndForward(ctx context.Context, settings record.Partition, f Forward) error
 }
 
 // AdoptForward gives a forward another issuer; "": none whose rights are checked.
-func AdoptForward(ctx context.Context, settings record.Partition, f Forward, personID string) error {
-	return update(ctx, settings, settingsKey, func(s *Settings) error {
+func AdoptForward(ctx context.Context, settings db.Partition, f Forward, personID string) error {
+	return updateSettings(ctx, settings, func(s *Settings) error {
 		if !slices.Contains(s.forwards(), f) {
 			return mailbox.ErrInvalid
 		}

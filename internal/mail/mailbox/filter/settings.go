@@ -8,6 +8,7 @@ package filter
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/mail"
 	"slices"
 	"sync"
@@ -16,8 +17,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"grange/internal/mail/mailbox"
-	"grange/internal/store"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 // Limits of Settings.
@@ -91,31 +91,28 @@ func New(mailboxes *mailbox.Service, now func() time.Time) *Filter {
 	return &Filter{mailboxes: mailboxes, now: now, scripts: semaphore.NewWeighted(3)}
 }
 
-const settingsKey = "filter"
+// The tables in a mailbox's partition of settings. Each has one row, whose key is empty.
+var (
+	settingsTable = db.Table[Settings]{Prefix: "filter"}
+	answeredTable = db.Table[answered]{Prefix: "answered"}
+)
 
-// readOrZero reads a record that need not be there.
-func readOrZero[T any](ctx context.Context, p record.Partition, key string) (*T, uint64, error) {
-	one, revision, err := record.Read[T](ctx, p, key)
-	if errors.Is(err, record.ErrNotFound) {
-		return new(T), 0, nil
+// readSettings returns empty settings if none were stored.
+func readSettings(ctx context.Context, p db.Partition) (*Settings, error) {
+	s, err := settingsTable.Get(ctx, p, "")
+	if errors.Is(err, db.ErrNotFound) {
+		return new(Settings), nil
 	}
-	return one, revision, err
+	if err != nil {
+		return nil, fmt.Errorf("read the filter settings: %w", err)
+	}
+	return s, nil
 }
 
-// update changes a record in one step, unless change fails. That may be called several times.
-func update[T any](ctx context.Context, p record.Partition, key string, change func(*T) error) error {
-	for {
-		one, revision, err := readOrZero[T](ctx, p, key)
-		if err == nil {
-			err = change(one)
-		}
-		if err == nil {
-			err = p.Change(ctx, record.Put(key, one, record.AsRead(revision)))
-		}
-		if !errors.Is(err, store.ErrPrecondition) {
-			return err
-		}
-	}
+// updateSettings changes the settings atomically, unless change fails. change may run several times.
+func updateSettings(ctx context.Context, p db.Partition, change func(*Settings) error) error {
+	_, err := settingsTable.Upsert(ctx, p, "", func(s *Settings, _ bool) error { return change(s) })
+	return err
 }
 
 // Read gives the settings of a mailbox. Of a group's it is mailbox.ErrDenied, but for those who look after the group.
@@ -124,8 +121,7 @@ func Read(ctx context.Context, m *mailbox.Mailbox) (*Settings, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, _, err := readOrZero[Settings](ctx, record.Partition(p), settingsKey)
-	return s, err
+	return readSettings(ctx, p)
 }
 
 // Change changes the settings in one step; change may be called several times. The errors are its own, those of Read,
@@ -135,7 +131,7 @@ func Change(ctx context.Context, m *mailbox.Mailbox, change func(*Settings) erro
 	if err != nil {
 		return err
 	}
-	return update(ctx, record.Partition(p), settingsKey, func(s *Settings) error {
+	return updateSettings(ctx, p, func(s *Settings) error {
 		if s.Scripts == nil {
 			s.Scripts = make(map[string]string)
 		}

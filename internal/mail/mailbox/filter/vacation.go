@@ -15,11 +15,10 @@ import (
 	"time"
 
 	"grange/internal/mail/message"
-	"grange/internal/store/record"
+	"grange/internal/store/db"
 )
 
 const (
-	answeredKey = "answered"
 	// answeredMax is how many senders are remembered. Further ones get no answer, so that it bounds those, too.
 	answeredMax = 1000
 	daysMax     = 60
@@ -74,11 +73,11 @@ type answered struct {
 var errAnswered = errors.New("filter: answered already")
 
 // reply notes the answer before it is sent: of two nodes only one sends it.
-func (f *Filter) reply(ctx context.Context, items record.Partition, a *Arrival, h message.Header, w *answer) error {
+func (f *Filter) reply(ctx context.Context, items db.Partition, a *Arrival, h message.Header, w *answer) error {
 	now := f.now()
 	sum := sha256.Sum256(fmt.Appendf(nil, "%v %q %s", a.Owner, strings.ToLower(a.From), w.handle))
 	key := hex.EncodeToString(sum[:4])
-	err := update(ctx, items, answeredKey, func(r *answered) error {
+	_, err := answeredTable.Upsert(ctx, items, "", func(r *answered, _ bool) error {
 		maps.DeleteFunc(r.Until, func(_ string, until int64) bool { return until <= now.Unix() })
 		if r.Until[key] != 0 || len(r.Until) >= answeredMax {
 			return errAnswered
