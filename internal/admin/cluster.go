@@ -100,16 +100,6 @@ type LayoutView struct {
 	Staged   *StagedLayout `json:"staged,omitempty"` // absent: nothing is staged
 }
 
-// Layout is an assignment of the partitions of the block space to nodes. Sizes are in bytes.
-type Layout struct {
-	Epoch          uint64           `json:"epoch"`  // grows with each change; 0: there is none yet
-	Copies         int              `json:"copies"` // of each block, in distinct zones
-	Partitions     int              `json:"partitions"`
-	PartitionBytes int64            `json:"partition_bytes"` // that each partition can hold
-	Usable         int64            `json:"usable"`          // that the cluster can store, each byte counted once
-	Nodes          []layout.NodeUse `json:"nodes"`           // by zone and id
-}
-
 // StagedLayout is what Apply would bring.
 type StagedLayout struct {
 	Proposals []Proposal `json:"proposals"` // by zone and id of the node

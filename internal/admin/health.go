@@ -4,6 +4,10 @@ import "grange/internal/ops/health"
 
 // The status types belong to package health. They are part of the API, so clients find them here, too.
 type (
+	Layout         = health.Layout
+	Route          = health.Route
+	Program        = health.Program
+	ProgramState   = health.ProgramState
 	Status         = health.Status
 	State          = health.State
 	Finding        = health.Finding
@@ -46,6 +50,9 @@ type (
 
 // Values of the status types.
 const (
+	ProgramAnswers      = health.ProgramAnswers
+	ProgramFails        = health.ProgramFails
+	ProgramUnknown      = health.ProgramUnknown
 	Healthy             = health.Healthy
 	Checking            = health.Checking
 	Degraded            = health.Degraded

@@ -122,7 +122,7 @@ func TestHelpAndGeneratedPagesUseStandardTerms(t *testing.T) {
 
 // These pages name operations and types of their protocols, which look like Go identifiers.
 func TestAPIPagesUseStandardTerms(t *testing.T) {
-	for _, page := range []string{"s3-coverage.md"} {
+	for _, page := range []string{"s3-coverage.md", "admin-api.md"} {
 		prose, _, _ := strings.Cut(readPage(t, referenceDir+page), "\n## Named behaviours") // the names of tests follow
 		for _, fault := range nonstandardTerms(prose) {
 			t.Errorf("%s: %s", page, fault)

@@ -24,7 +24,7 @@ const (
 	fieldsFile = "docs/formats/fields.txt"
 	// releasedFormat is that of the last release, and releasedFields the digest of its lines in fieldsFile.
 	releasedFormat = format.Four
-	releasedFields = "256d45e18e04fba9"
+	releasedFields = "c1cd4db76e87289e"
 )
 
 // isStoring reports whether a package may keep its types in the catalog, a bucket, a backup or the data directory, or

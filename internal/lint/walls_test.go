@@ -34,6 +34,7 @@ var house = []tier{
 			"dns/nameserver",
 		apart: true, callsStore: true,
 	},
+	{name: "diagnosis", packages: "ops/health"},
 	{
 		name:       "what frontends share",
 		packages:   "netx/tcpserver netx/sigv4 netx/content netx/exchange netx/longpoll identity/auth files/dav",
@@ -42,7 +43,7 @@ var house = []tier{
 	{
 		name: "services",
 		packages: "web/site web/hostname files identity/people mail/mailbox mail/mta calendar association ops/backup " +
-			"ops/alert ops/health dns/dnszone dns/dnsprovider identity/audit",
+			"ops/alert dns/dnszone dns/dnsprovider identity/audit",
 		callsStore: true,
 	},
 	{name: "the store", packages: "store"},

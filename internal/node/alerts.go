@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"grange/internal/admin"
 	"grange/internal/console"
 	"grange/internal/lib/id"
 	"grange/internal/ops/alert"
@@ -55,10 +54,10 @@ func (n *node) alertSenders() []id.Node {
 }
 
 // alertFindings tell of targets that take no messages.
-func (n *node) alertFindings(time.Time) (all []admin.Finding) {
+func (n *node) alertFindings(time.Time) (all []health.Finding) {
 	failing := n.alerts.Failing()
 	for _, name := range slices.Sorted(maps.Keys(failing)) {
-		all = append(all, health.Found(admin.Healthy, alert.FailingKind, name, failing[name]).About(name).
+		all = append(all, health.Found(health.Healthy, alert.FailingKind, name, failing[name]).About(name).
 			Advise("do.test-alert", name))
 	}
 	return all

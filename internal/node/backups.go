@@ -14,7 +14,6 @@ import (
 	"grange/internal/lib/id"
 	"grange/internal/lib/kv"
 	"grange/internal/lib/panics"
-	"grange/internal/lib/redact"
 	"grange/internal/lib/worker"
 	"grange/internal/node/datadir"
 	"grange/internal/ops/backup"
@@ -238,27 +237,6 @@ func (w *nightly) due(ctx context.Context) (*backup.Schedule, error) {
 	return s, nil
 }
 
-// backupFindings tell when the last backup is old, or lacks something; nil: there never was one.
-func backupFindings(last *backup.Last, scheduled bool, now time.Time) (all []admin.Finding) {
-	limit, remedy := backupOld, "do.backup"
-	if scheduled {
-		limit, remedy = nightlyOld, "do.look-at-backup"
-	}
-	switch {
-	case last == nil && scheduled:
-		return append(all, health.Found(admin.Checking, "backup-first"))
-	case last == nil:
-		return nil
-	}
-	if now.Sub(last.Ended) > limit {
-		all = append(all, health.Found(admin.Degraded, "backup-old", now.Sub(last.Ended)).Advise(remedy))
-	}
-	if last.Unread > 0 {
-		all = append(all, health.Found(admin.Degraded, "backup-incomplete", last.Unread).Advise("do.backup-again"))
-	}
-	return all
-}
-
 // addStatus tells in a status how the backups are.
 func (b *backups) addStatus(s *admin.Status, now time.Time) {
 	v := b.n.catalog.View()
@@ -266,25 +244,8 @@ func (b *backups) addStatus(s *admin.Status, now time.Time) {
 	schedule, scheduleErr := backup.ScheduleOf(v)
 	drill, drillErr := backup.LastDrillOf(v)
 	if err = errors.Join(err, scheduleErr, drillErr); err != nil {
-		s.Findings = append(s.Findings, health.Found(admin.Checking, "backup-unknown", err))
+		s.Findings = append(s.Findings, health.Found(health.Checking, "backup-unknown", err))
 		return
 	}
-	s.Backup, s.Drill = last, drill
-	if schedule != nil {
-		s.BackupTarget = redact.URL(schedule.Target.URL)
-	}
-	if drill != nil && drill.Failure != "" {
-		s.Findings = append(s.Findings,
-			health.Found(admin.Degraded, "drill-failed", drill.Backup, drill.Failure).Advise("do.drill-again"))
-	}
-	s.Findings = append(s.Findings, backupFindings(last, schedule != nil, now)...)
-	if last == nil && schedule == nil {
-		s.Warnings = append(s.Warnings, health.Found(admin.Degraded, "backup-none").Advise("do.first-backup"))
-	}
+	s.AddBackups(last, schedule, drill, now)
 }
-
-const (
-	// nightlyOld and backupOld are from what age on a backup is called old, with a schedule and without.
-	nightlyOld = 48 * time.Hour
-	backupOld  = 8 * 24 * time.Hour
-)

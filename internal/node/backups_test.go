@@ -6,40 +6,9 @@ import (
 	"time"
 
 	"grange/internal/admin"
-	"grange/internal/lib/phrase"
 	"grange/internal/ops/backup"
 	"grange/internal/ops/backup/target"
 )
-
-func TestStatusWarnsOfAnOldBackup(t *testing.T) {
-	const day = 24 * time.Hour
-	now := time.Now()
-	for _, c := range []struct {
-		what      string
-		last      *backup.Last
-		scheduled bool
-		want      string // empty: nothing
-	}{
-		{"never one", nil, false, ""},
-		{"a week", &backup.Last{Ended: now.Add(-7 * day)}, false, ""},
-		{"nine days", &backup.Last{Ended: now.Add(-9 * day)}, false, "The last backup was made 9 days ago."},
-		{"yesterday, scheduled", &backup.Last{Ended: now.Add(-30 * time.Hour)}, true, ""},
-		{"three days, scheduled", &backup.Last{Ended: now.Add(-3 * day)}, true, "The last backup was made 3 days ago."},
-		{"never one, scheduled", nil, true, "The first of the scheduled backups is not complete yet."},
-		{
-			"with something missing", &backup.Last{Ended: now, Unread: 3}, false,
-			"The last backup lacks content of 3 versions, which could not be read or decrypted.",
-		},
-	} {
-		got := ""
-		for _, f := range backupFindings(c.last, c.scheduled, now) {
-			got += phrase.Sentence(f.Text)
-		}
-		if got != c.want {
-			t.Errorf("%s: got %q, want %q", c.what, got, c.want)
-		}
-	}
-}
 
 func TestAScheduledBackupIsMadeOnceADay(t *testing.T) {
 	t.Parallel()

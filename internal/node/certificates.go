@@ -11,7 +11,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/admin"
 	"grange/internal/lib/textfile"
 	"grange/internal/node/config"
 	"grange/internal/ops/health"
@@ -106,11 +105,11 @@ func (n *node) certificateEvents() certificates.Events {
 }
 
 // certificateFindings tell which names have no certificate, or will have none.
-func (n *node) certificateFindings(now time.Time) (all []admin.Finding) {
+func (n *node) certificateFindings(now time.Time) (all []health.Finding) {
 	for _, f := range n.certificates.Findings(n.ended, now) {
-		state := admin.Healthy
+		state := health.Healthy
 		if f.Broken {
-			state = admin.Degraded
+			state = health.Degraded
 		}
 		found := health.FindingOf(state, f.Text).About(f.Name)
 		if f.Remedy != "" {

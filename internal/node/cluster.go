@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"grange/internal/ops/health"
+
 	"grange/internal/admin"
 	"grange/internal/admin/adminserver"
 	"grange/internal/cluster/catalog"
@@ -281,11 +283,11 @@ func (c clusterAPI) doubts(ctx context.Context, s *membership.State) (all []stri
 		if n.Proposed == nil || n.Proposed.Capacity == 0 {
 			continue
 		}
-		var own ownStatus
+		var own health.NodeReport
 		if n.ID == c.n.dir.Node {
 			own = c.n.ownStatus(ctx)
 		} else {
-			own = c.n.askNode(ctx, n.ID, false).own
+			own = c.n.askNode(ctx, n.ID, false).Report
 		}
 		if own.Space == nil {
 			continue
@@ -299,7 +301,7 @@ func (c clusterAPI) doubts(ctx context.Context, s *membership.State) (all []stri
 
 // warningsOf are the findings about a layout, one line each.
 func warningsOf(l admin.Layout) (all []string) {
-	for _, f := range layoutFindings(l) {
+	for _, f := range health.CheckLayout(l) {
 		f.Text += "."
 		all = append(all, f.String())
 	}

@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"grange/internal/admin"
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/atomicfile"
 	"grange/internal/lib/cadence"
@@ -129,9 +128,9 @@ func (c *configCopy) writeLocked(next config.ClusterCopy) error {
 func (c *configCopy) next() (*config.Loaded, error) { return c.n.o.Loaded.Reload(c.stored.Load()) }
 
 // findings tell where this node does not run with the cluster's values.
-func (c *configCopy) findings(time.Time) (all []admin.Finding) {
-	unusable := func(err error) []admin.Finding {
-		return append(all, health.Found(admin.Degraded, "settings-unusable", oneLine(err)).Advise("do.correct-settings"))
+func (c *configCopy) findings(time.Time) (all []health.Finding) {
+	unusable := func(err error) []health.Finding {
+		return append(all, health.Found(health.Degraded, "settings-unusable", oneLine(err)).Advise("do.correct-settings"))
 	}
 	if problem := c.problem.Load(); problem != nil {
 		return unusable(*problem)
@@ -144,11 +143,11 @@ func (c *configCopy) findings(time.Time) (all []admin.Finding) {
 		return unusable(err)
 	}
 	for _, s := range next.Overridden() {
-		all = append(all, health.Found(admin.Healthy, "setting-overridden", s.Path, strconv.Quote(next.Text(s)),
+		all = append(all, health.Found(health.Healthy, "setting-overridden", s.Path, strconv.Quote(next.Text(s)),
 			strconv.Quote(next.Cluster.Values[s.Path])).About(s.Path))
 	}
 	if paths := c.n.c.RestartNeeded(&next.Config); len(paths) > 0 {
-		all = append(all, health.Found(admin.Degraded, "restart-needed", strings.Join(paths, ", ")).
+		all = append(all, health.Found(health.Degraded, "restart-needed", strings.Join(paths, ", ")).
 			Advise("do.apply-config"))
 	}
 	return all

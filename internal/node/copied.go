@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/admin"
 	"grange/internal/lib/id"
 	"grange/internal/ops/health"
 )
@@ -57,12 +56,12 @@ func (n *node) awaited(ctx context.Context) map[id.Node]bool {
 }
 
 // pastFindings tell that this node's disk is an old copy, or may be one.
-func (n *node) pastFindings(time.Time) (all []admin.Finding) {
+func (n *node) pastFindings(time.Time) (all []health.Finding) {
 	if count := len(n.rolledBack.List()); count > 0 {
-		all = append(all, health.Found(admin.Degraded, "rolled-back", count))
+		all = append(all, health.Found(health.Degraded, "rolled-back", count))
 	}
 	if n.quorum.AllReads() {
-		all = append(all, health.Found(admin.Checking, "stale-reads"))
+		all = append(all, health.Found(health.Checking, "stale-reads"))
 	}
 	var names []string
 	for _, w := range slices.SortedFunc(maps.Keys(n.awaited(n.ended)),
@@ -70,7 +69,7 @@ func (n *node) pastFindings(time.Time) (all []admin.Finding) {
 		names = append(names, w.Short())
 	}
 	if len(names) > 0 && time.Since(n.started) > copiedLookEvery {
-		all = append(all, health.Found(admin.Degraded, "directory-copied", strings.Join(names, ", ")).
+		all = append(all, health.Found(health.Degraded, "directory-copied", strings.Join(names, ", ")).
 			Advise("do.start", strings.Join(names, ", ")))
 	}
 	return all

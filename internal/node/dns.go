@@ -14,7 +14,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"grange/internal/admin"
 	"grange/internal/cluster/membership"
 	"grange/internal/dns/dnszone"
 	"grange/internal/lib/id"
@@ -95,7 +94,7 @@ func caaIssuer(c *config.Config) string {
 }
 
 // dnsZoneFindings tell what to change at the registrar. They are about the whole cluster, so only the leader has them.
-func (n *node) dnsZoneFindings(time.Time) (all []admin.Finding) {
+func (n *node) dnsZoneFindings(time.Time) []health.Finding {
 	if n.state.Load() != nil { // other nodes ask while this one starts
 		return nil
 	}
@@ -103,14 +102,5 @@ func (n *node) dnsZoneFindings(time.Time) (all []admin.Finding) {
 	if len(problems) == 0 || !n.leads(id.SystemGroup) {
 		return nil
 	}
-	for _, c := range problems {
-		found := health.Found(admin.Healthy, "dns-delegation.outdated", c.Zone)
-		if c.Bogus && c.Delegated {
-			found = health.Found(admin.Degraded, "dns-delegation.bogus", c.Zone)
-		} else if !c.Delegated {
-			found = health.Found(admin.Healthy, "dns-delegation.missing", c.Zone)
-		}
-		all = append(all, found.About(c.Zone).Advise("do.dns-delegation", c.Zone))
-	}
-	return all
+	return health.CheckDelegations(problems)
 }

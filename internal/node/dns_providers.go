@@ -10,7 +10,6 @@ import (
 	"github.com/miekg/dns"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/admin"
 	"grange/internal/dns/dnsprovider"
 	"grange/internal/dns/dnsprovider/backend"
 	"grange/internal/lib/id"
@@ -76,7 +75,7 @@ func (n *node) isNameServer(host string) bool {
 }
 
 // dnsProviderFindings are told by the writer only, so that each is listed once.
-func (n *node) dnsProviderFindings(time.Time) (all []admin.Finding) {
+func (n *node) dnsProviderFindings(time.Time) (all []health.Finding) {
 	if n.state.Load() != nil { // other nodes ask while this one starts
 		return nil
 	}
@@ -85,25 +84,7 @@ func (n *node) dnsProviderFindings(time.Time) (all []admin.Finding) {
 		return nil
 	}
 	if err != nil {
-		all = append(all, health.Found(admin.Degraded, "dns-provider-fails.unreadable", err))
+		all = append(all, health.Found(health.Degraded, "dns-provider-fails.unreadable", err))
 	}
-	for _, z := range zones {
-		var f admin.Finding
-		switch {
-		case z.State == dnsprovider.Failing:
-			f = health.Found(admin.Degraded, "dns-provider-fails", z.Zone, z.Error)
-		case z.State == dnsprovider.InConflict:
-			f = health.Found(admin.Healthy, "dns-provider-conflict", z.Zone, z.FirstConflict)
-		case z.State == dnsprovider.NotApplied:
-			f = health.Found(admin.Healthy, "dns-provider-idle", z.Zone)
-		case !z.HasFailover():
-			ttl := time.Duration(z.MinTTL) * time.Second
-			all = append(all, health.Found(admin.Healthy, "dns-provider-slow", z.Zone, ttl).About(z.Zone))
-			continue
-		default:
-			continue
-		}
-		all = append(all, f.About(z.Zone).Advise("do.dns-provider-plan", z.Zone))
-	}
-	return all
+	return append(all, health.CheckDNSProviders(zones)...)
 }

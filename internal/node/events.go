@@ -20,7 +20,7 @@ func (n *node) tell(kind, text string, attrs ...slog.Attr) {
 	for _, a := range attrs {
 		words = append(words, a.Key+" "+a.Value.String())
 	}
-	n.troubles.note(kind, strings.Join(words, ", "), time.Now())
+	n.troubles.Add(kind, strings.Join(words, ", "), time.Now())
 	//nolint:sloglint // each caller passes a constant
 	n.log.LogAttrs(context.Background(), slog.LevelError, text, attrs...)
 }

@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"grange/internal/admin"
 	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
 	"grange/internal/ops/health"
@@ -128,7 +127,7 @@ func (n *node) ready() (served, written error) {
 	return nil, nil
 }
 
-var expelled = health.Found(admin.Critical, "expelled").Advise("do.join-anew")
+var expelled = health.Found(health.Critical, "expelled").Advise("do.join-anew")
 
 // expulsionWatch notices that this node was expelled. It may never hear of it by the catalog, of which it gets nothing
 // more.
@@ -201,6 +200,6 @@ func (m *expulsionWatch) only(h http.Handler) http.Handler {
 	})
 }
 
-func (m *expulsionWatch) findings() []admin.Finding {
-	return []admin.Finding{expelled}
+func (m *expulsionWatch) findings() []health.Finding {
+	return []health.Finding{expelled}
 }

@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"grange/internal/admin"
 	"grange/internal/lib/cadence"
 	"grange/internal/lib/seal"
 	"grange/internal/lib/textfile"
@@ -112,11 +111,11 @@ func (w *keyWatch) unusable() error {
 	return nil
 }
 
-func (w *keyWatch) findings(time.Time) (all []admin.Finding) {
+func (w *keyWatch) findings(time.Time) (all []health.Finding) {
 	if s := w.secrets.Load(); s != nil && s.unreadable > 0 {
-		state := admin.Degraded
+		state := health.Degraded
 		if w.unusable() != nil {
-			state = admin.Critical
+			state = health.Critical
 		}
 		all = append(all, health.Found(state, "secrets-unreadable", s.unreadable, s.total,
 			strings.Join(s.missingKeys, ", ")).Advise("do.same-key"))
@@ -125,19 +124,19 @@ func (w *keyWatch) findings(time.Time) (all []admin.Finding) {
 	switch {
 	case file == nil || slices.Equal(file.keys, loaded):
 	case file.err != nil:
-		all = append(all, health.Found(admin.Degraded, "key-file-lost", file.err).Advise("do.restore-key-file"))
+		all = append(all, health.Found(health.Degraded, "key-file-lost", file.err).Advise("do.restore-key-file"))
 	case w.lacksNeededKey(file.keys):
-		all = append(all, health.Found(admin.Degraded, "key-file-lost.key").Advise("do.restore-key-file"))
+		all = append(all, health.Found(health.Degraded, "key-file-lost.key").Advise("do.restore-key-file"))
 	case file.keys[0] != loaded[0]:
-		all = append(all, health.Found(admin.Healthy, "key-file-changed.first"))
+		all = append(all, health.Found(health.Healthy, "key-file-changed.first"))
 	default:
-		all = append(all, health.Found(admin.Healthy, "key-file-changed"))
+		all = append(all, health.Found(health.Healthy, "key-file-changed"))
 	}
 	return all
 }
 
 // isAboutFirstKey reports a finding by which a node's key file may not begin with the key that the node encrypts with.
-func isAboutFirstKey(f admin.Finding) bool {
+func isAboutFirstKey(f health.Finding) bool {
 	return f.Kind == "key-file-lost" || f.TextPhrase != nil && f.TextPhrase.Key == "key-file-changed.first"
 }
 

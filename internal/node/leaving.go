@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"grange/internal/ops/health"
+
 	"grange/internal/admin"
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/membership"
@@ -58,15 +60,16 @@ func (c clusterAPI) mayGo(ctx context.Context, s *membership.State, n id.Node) e
 		if !working && len(l.Awaited(n)) == 0 {
 			return nil
 		}
-		status, _, _, _ := c.n.clusterStatus(ctx, memberSettings{})
-		i := slices.IndexFunc(status.Leaving, func(l admin.Leaving) bool { return l.Node == n.String() })
+		var status health.Status
+		status.AddCluster(c.n.clusterFacts(ctx))
+		i := slices.IndexFunc(status.Whole.Leaving, func(l admin.Leaving) bool { return l.Node == n.String() })
 		if i < 0 {
 			return nil // they have just proven it
 		}
 		return &admin.Error{
 			Code: admin.InUse,
 			Message: fmt.Sprintf("node %s may have the only copy of a block. Before it can be forgotten: %s. "+
-				"Try again then; \"grange status\" tells how far they are", n.Short(), status.Awaited(status.Leaving[i],
+				"Try again then; \"grange status\" tells how far they are", n.Short(), status.Whole.Awaited(status.Whole.Leaving[i],
 				time.Now())),
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"time"
 
+	"grange/internal/ops/health"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -21,16 +23,16 @@ type metrics struct {
 
 // Kinds of trouble, the label of grange_trouble_total.
 const (
-	troubleCorruptBlock = "corrupt_block"
-	troubleCorruptMeta  = "corrupt_metadata"
+	troubleCorruptBlock = health.CorruptBlockEvent
+	troubleCorruptMeta  = health.CorruptMetadataEvent
 	troubleDiskReadOnly = "disk_read_only"
 	troubleMetaFailed   = "metadata_failed"
-	troubleDiskStall    = "disk_stall"
+	troubleDiskStall    = health.DiskStallEvent
 	troubleWriteStall   = "write_stall"
-	troubleBackground   = "background_error"
+	troubleBackground   = health.BackgroundErrorEvent
 	troubleQuarantine   = "group_quarantined"
 	troubleRolledBack   = "disk_rolled_back"
-	troubleBadMessage   = "bad_message"
+	troubleBadMessage   = health.BadMessageEvent
 	troubleWorker       = "worker_failed"
 	troublePanic        = "panic"
 	troubleHint         = "hint_not_written"

@@ -9,7 +9,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"grange/internal/admin"
 	"grange/internal/console"
 	"grange/internal/lib/id"
 	"grange/internal/mail/message"
@@ -107,19 +106,19 @@ const (
 )
 
 // mailFindings are about the whole cluster, so each is told by one node only.
-func (n *node) mailFindings(now time.Time) (all []admin.Finding) {
+func (n *node) mailFindings(now time.Time) (all []health.Finding) {
 	if n.leads(id.SystemGroup) {
 		limits, _ := mta.AllLimits(n.catalog.View()) // a catalog that cannot be read has its own finding
 		for _, l := range limits {
 			if name := n.mta.Called(mta.Owner{Person: l.Person}); l.Stopped {
-				all = append(all, health.Found(admin.Healthy, "mail-stopped", name).About(name).Advise("do.mail-resume", name))
+				all = append(all, health.Found(health.Healthy, "mail-stopped", name).About(name).Advise("do.mail-resume", name))
 			}
 		}
 	}
 	problems, onDuty := n.mta.Problems()
 	// Right after a start no node is on duty yet, so the leader reports this too.
 	if entries := n.mta.CountSetAside(); entries > 0 && (onDuty || n.leads(id.SystemGroup)) {
-		all = append(all, health.Found(admin.Healthy, "mail-set-aside", entries).Advise("do.mail-retry"))
+		all = append(all, health.Found(health.Healthy, "mail-set-aside", entries).Advise("do.mail-retry"))
 	}
 	told := map[string]bool{}
 	for _, c := range problems {
@@ -127,14 +126,14 @@ func (n *node) mailFindings(now time.Time) (all []admin.Finding) {
 			continue
 		}
 		told[c.Subject] = true
-		found := health.Found(admin.Healthy, "mail-setup", c.Subject, c.What, c.Text).About(c.Subject)
+		found := health.Found(health.Healthy, "mail-setup", c.Subject, c.What, c.Text).About(c.Subject)
 		if c.Owner.Person == "" { // only she can mend her own domain
 			found = found.Advise("do.mail-check")
 		}
 		all = append(all, found)
 	}
 	if entries, oldest := n.mta.Backlog(); onDuty && entries >= backlogEntries && now.Sub(oldest) > backlogAge {
-		all = append(all, health.Found(admin.Healthy, "mail-backlog", entries, now.Sub(oldest)).Advise("do.mail-queue"))
+		all = append(all, health.Found(health.Healthy, "mail-backlog", entries, now.Sub(oldest)).Advise("do.mail-queue"))
 	}
 	return all
 }

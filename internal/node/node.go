@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"grange/internal/ops/health"
+
 	"golang.org/x/sync/errgroup"
 
 	"grange/internal/association"
@@ -117,7 +119,7 @@ type node struct {
 	reach      reachability
 	names      nameBook
 	refusals   refusals
-	troubles   troubles
+	troubles   health.RecentEvents
 	health     readinessCheck
 	membership expulsionWatch
 	keyWatch   keyWatch
@@ -480,7 +482,9 @@ func (n *node) runtime() datadir.Runtime {
 	for _, f := range n.frontends {
 		urls[f.name] = f.url(n.cert)
 	}
-	return datadir.Runtime{Admin: urls["admin"], S3: urls["s3"], Services: urls, PID: os.Getpid(), Started: n.started.UTC()}
+	return datadir.Runtime{
+		Admin: urls["admin"], S3: urls["s3"], Services: urls, PID: os.Getpid(), Started: n.started.UTC(),
+	}
 }
 
 // announce tells everyone who waits that requests are served.

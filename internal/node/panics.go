@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"grange/internal/admin"
 	"grange/internal/lib/panics"
 	"grange/internal/ops/health"
 )
@@ -31,12 +30,12 @@ func (n *node) observePanic(e *panics.Error) {
 	n.panics.newest.Store(&recoveredPanic{e.Task, time.Now()})
 }
 
-func (n *node) panicFindings(now time.Time) []admin.Finding {
+func (n *node) panicFindings(now time.Time) []health.Finding {
 	p := n.panics.newest.Load()
 	if p == nil || now.Sub(p.at) > panicShownFor {
 		return nil
 	}
-	return []admin.Finding{health.Found(admin.Healthy, "panic", p.task).Advise("do.report-bug")}
+	return []health.Finding{health.Found(health.Healthy, "panic", p.task).Advise("do.report-bug")}
 }
 
 // restartAfterPanic wraps a loop that runs until ctx ends, so that it starts again a while after a panic.

@@ -6,11 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
-	"grange/internal/admin"
-	"grange/internal/cluster/reach"
 	"grange/internal/netx/portmap"
 	"grange/internal/node/config"
 	"grange/internal/ops/health"
@@ -79,27 +76,9 @@ func (n *node) routerAddress() netip.Addr {
 	return n.portMapper.Status().External
 }
 
-func (n *node) portMappingFindings(time.Time) []admin.Finding {
+func (n *node) portMappingFindings(time.Time) []health.Finding {
 	if n.portMapper == nil {
 		return nil
 	}
-	status := n.portMapper.Status()
-	refused := status.Refused()
-	var f admin.Finding
-	switch {
-	case status.Err != nil:
-		f = health.Found(admin.Healthy, "port-mapping.no-router", status.Err).Advise("do.enable-port-mapping")
-	case status.External.IsValid() && !reach.Public(status.External):
-		f = health.Found(admin.Healthy, "port-mapping.second-nat").Advise("do.second-nat")
-	case len(refused) > 0:
-		var ports []string
-		for _, p := range refused {
-			ports = append(ports, p.Port.String())
-		}
-		f = health.Found(admin.Healthy, "port-mapping.refused", strings.Join(ports, ", "), refused[0].Err).
-			Advise("do.forward-by-hand")
-	default:
-		return nil
-	}
-	return []admin.Finding{f}
+	return health.CheckPortMapping(n.portMapper.Status())
 }

@@ -17,8 +17,9 @@ import (
 	"testing"
 	"time"
 
+	"grange/internal/ops/health"
+
 	"grange/internal/admin"
-	"grange/internal/admin/adminserver"
 	"grange/internal/lib/id"
 	"grange/internal/netx/route"
 	"grange/internal/raft/transport"
@@ -375,7 +376,7 @@ func TestEveryNodeTellsHowProgramsAre(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
 		w.nodes[n].ask(ctx, r)
-		if findings := adminserver.RouteFindings(r); len(findings) > 0 {
+		if findings := health.CheckRoutes(r); len(findings) > 0 {
 			return findings[0].Text
 		}
 		b := r[0].Backends

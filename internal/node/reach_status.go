@@ -138,23 +138,14 @@ func (r *reachability) closedPorts(a reach.AddressReport) (ports []string) {
 }
 
 // findings tell of this node's ports that are not reached.
-func (r *reachability) findings(time.Time) (all []admin.Finding) {
+func (r *reachability) findings(time.Time) (all []health.Finding) {
 	s := r.Snapshot()
 	for _, a := range s.Node(r.n.dir.Node).Addresses {
-		ports, ip := strings.Join(r.closedPorts(a), ", "), a.IP.String()
-		switch {
-		case ports == "":
-		case !a.Confirmed && a.Source != reach.FromSetting: // a site behind CGNAT can do nothing about it
-			all = append(all, health.Found(admin.Healthy, "address-closed", ip, ports).About(ip))
-		case a.IP.Is6():
-			all = append(all, health.Found(admin.Healthy, "port-closed", ports, ip).About(ip).Advise("do.open-ports", ports))
-		default:
-			all = append(all, health.Found(admin.Healthy, "port-closed", ports, ip).About(ip).Advise("do.forward-ports", ports))
-		}
+		all = append(all, health.CheckClosedPorts(a, r.closedPorts(a))...)
 	}
 	servesDNS := slices.ContainsFunc(r.offers(), func(o reach.Offer) bool { return o.Service == "dns" })
 	if servesDNS && s.Node(r.n.dir.Node).State == reach.Serving && len(s.Known()) == 0 {
-		all = append(all, health.Found(admin.Healthy, "no-public-address").Advise("do.set-public-address"))
+		all = append(all, health.Found(health.Healthy, "no-public-address").Advise("do.set-public-address"))
 	}
 	return all
 }

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/admin"
 	"grange/internal/lib/id"
 	"grange/internal/ops/health"
 	tlsnet "grange/internal/raft/transport/tls"
@@ -57,14 +56,14 @@ func (r *refusals) note(n id.Node, member bool, err error, now time.Time) bool {
 }
 
 // findings tell which members run twice, and what to do about it.
-func (r *refusals) findings(now time.Time) (all []admin.Finding) {
+func (r *refusals) findings(now time.Time) (all []health.Finding) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for n, known := range r.mu.of {
 		if !known.twin.IsZero() && now.Sub(known.twin) < twinSeen {
-			all = append(all, health.Found(admin.Critical, "node-twice", n.Short()).About(n.String()).Advise("do.stop-copy"))
+			all = append(all, health.Found(health.Critical, "node-twice", n.Short()).About(n.String()).Advise("do.stop-copy"))
 		}
 	}
-	slices.SortFunc(all, func(a, b admin.Finding) int { return strings.Compare(a.Text, b.Text) })
+	slices.SortFunc(all, func(a, b health.Finding) int { return strings.Compare(a.Text, b.Text) })
 	return all
 }

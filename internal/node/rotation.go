@@ -52,7 +52,7 @@ func readRotation(v catalog.View) (*rotationRecord, error) {
 
 // keyEpochs returns the key epochs of all nodes if all of them encrypt with one key. Otherwise it lists the nodes that
 // did not answer, or else those that encrypt with another one.
-func (m memberSettings) keyEpochs(writeKey string) (epochs map[string]string, silent, different []string) {
+func keyEpochs(m health.MemberSettings, writeKey string) (epochs map[string]string, silent, different []string) {
 	epochs = map[string]string{}
 	for _, node := range slices.Sorted(maps.Keys(m)) {
 		switch s := m[node]; {
@@ -118,7 +118,7 @@ func (r *keyRotation) idle() worker.Progress {
 
 // begin starts a pass if all nodes encrypt with the same key, and no record covers their key epochs.
 func (r *keyRotation) begin(ctx context.Context) error {
-	r.epochs, _, _ = r.n.askSettings(ctx).keyEpochs(r.n.ring.WriteKey().String())
+	r.epochs, _, _ = keyEpochs(r.n.askSettings(ctx), r.n.ring.WriteKey().String())
 	if r.epochs == nil {
 		return nil
 	}
@@ -177,7 +177,7 @@ func (n *node) resealSecrets(ctx context.Context) (sealed int, err error) {
 		return 0, err
 	}
 	own, members := n.sharedSettings(), n.askSettings(ctx)
-	if slices.ContainsFunc(members.answered(), func(node string) bool { return !members[node].CanRead(own) }) {
+	if slices.ContainsFunc(members.Answered(), func(node string) bool { return !members[node].CanRead(own) }) {
 		return 0, nil // the status names that node
 	}
 	if err := n.people.AuditLog().Pin(ctx); err != nil {
@@ -187,16 +187,16 @@ func (n *node) resealSecrets(ctx context.Context) (sealed int, err error) {
 }
 
 // addEncryptionStatus tells in a status how the nodes' keys agree, and whether older keys may be removed.
-func (n *node) addEncryptionStatus(s *admin.Status, members memberSettings) {
-	s.Findings = append(s.Findings, members.keyFindings()...)
-	s.Warnings = append(s.Warnings, members.warnings()...)
+func (n *node) addEncryptionStatus(s *admin.Status, members health.MemberSettings) {
+	s.Findings = append(s.Findings, members.CheckKeys()...)
+	s.Warnings = append(s.Warnings, members.CheckDifferences()...)
 	if n.ring == nil {
-		s.Warnings = append(s.Warnings, health.Found(admin.Healthy, "not-encrypted").Advise("do.set-key-file"))
+		s.Warnings = append(s.Warnings, health.Found(health.Healthy, "not-encrypted").Advise("do.set-key-file"))
 		return
 	}
 	keys := datadir.KeyIDs(n.ring)
 	s.Encryption = &admin.Encryption{Key: keys[0], OtherKeys: keys[1:]}
-	epochs, silent, different := members.keyEpochs(keys[0])
+	epochs, silent, different := keyEpochs(members, keys[0])
 	last, err := readRotation(n.catalog.View())
 	var keep phrase.Phrase
 	switch {
@@ -214,7 +214,7 @@ func (n *node) addEncryptionStatus(s *admin.Status, members memberSettings) {
 			count += some
 		}
 		missing := strings.Join(slices.Sorted(maps.Keys(last.Unopened)), ", ")
-		s.Findings = append(s.Findings, health.Found(admin.Critical, "data-unreadable", count, missing).
+		s.Findings = append(s.Findings, health.Found(health.Critical, "data-unreadable", count, missing).
 			Advise("do.add-old-key"))
 		return
 	case slices.ContainsFunc(s.Findings, isAboutFirstKey): // "the other lines" would hold the key that is in use
@@ -225,8 +225,8 @@ func (n *node) addEncryptionStatus(s *admin.Status, members memberSettings) {
 	switch {
 	case len(keys) == 1:
 	case s.Encryption.OtherKeysUnused:
-		s.Warnings = append(s.Warnings, health.Found(admin.Healthy, "keys-unused").Advise("do.drop-keys"))
+		s.Warnings = append(s.Warnings, health.Found(health.Healthy, "keys-unused").Advise("do.drop-keys"))
 	default:
-		s.Warnings = append(s.Warnings, health.Found(admin.Healthy, "keys-in-use", keep))
+		s.Warnings = append(s.Warnings, health.Found(health.Healthy, "keys-in-use", keep))
 	}
 }

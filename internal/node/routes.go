@@ -139,13 +139,13 @@ func (n *node) ownHost(host string) bool {
 }
 
 // routeFindings tell which routes lead to nobody, in whichever zone.
-func (n *node) routeFindings(ctx context.Context) []admin.Finding {
+func (n *node) routeFindings(ctx context.Context) []health.Finding {
 	all, err := adminserver.ReadRoutes(n.catalog.View())
 	if err != nil {
-		return []admin.Finding{health.Found(admin.Degraded, "routes-unreadable", err)}
+		return []health.Finding{health.Found(health.Degraded, "routes-unreadable", err)}
 	}
 	n.routes.ask(ctx, all)
-	return adminserver.RouteFindings(all)
+	return health.CheckRoutes(all)
 }
 
 // askPrograms is for the admin API, which may have changed a route just now.

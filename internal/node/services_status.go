@@ -7,16 +7,16 @@ import (
 )
 
 // serviceStatus lists the services that are set up, as far as this node's settings and its replica of the catalog tell.
-func (n *node) serviceStatus(s *admin.Status) []admin.ServiceStatus {
+func (n *node) serviceStatus(s *admin.Status) []health.ServiceStatus {
 	atProviders, _ := n.providers.List() // an error has a finding of its own
-	return health.NewServices(map[admin.ServiceName]bool{
-		admin.StorageService:      true,
-		admin.ListenerService:     true,
-		admin.ReachabilityService: s.Whole != nil && s.Public.HasAddresses(),
-		admin.NameService:         n.c.DNSListen != config.Off || len(atProviders) > 0,
-		admin.CertificateService:  n.c.WebTLSListen != config.Off || n.cert != nil,
-		admin.MailService:         n.c.HasMail(),
-		admin.BackupService:       s.Backup != nil || s.BackupTarget != "",
-		admin.AlertService:        n.alerts.HasTargets(),
+	return health.NewServices(map[health.ServiceName]bool{
+		health.StorageService:      true,
+		health.ListenerService:     true,
+		health.ReachabilityService: s.Whole != nil && s.Public.HasAddresses(),
+		health.NameService:         n.c.DNSListen != config.Off || len(atProviders) > 0,
+		health.CertificateService:  n.c.WebTLSListen != config.Off || n.cert != nil,
+		health.MailService:         n.c.HasMail(),
+		health.BackupService:       s.Backup != nil || s.BackupTarget != "",
+		health.AlertService:        n.alerts.HasTargets(),
 	})
 }

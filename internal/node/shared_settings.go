@@ -3,13 +3,9 @@ package node
 import (
 	"context"
 	"log/slog"
-	"maps"
-	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
-	"grange/internal/admin"
 	"grange/internal/cluster/membership"
 	"grange/internal/node/config"
 	"grange/internal/node/datadir"
@@ -52,16 +48,12 @@ func (n *node) warnOfDifferences(ctx context.Context, inviter *membership.Shared
 	}
 }
 
-// memberSettings are the shared settings of every member that is not blocked, by node id. The value is nil for a node
-// that did not answer or runs an older program.
-type memberSettings map[string]*membership.SharedSettings
-
 // askSettings asks all members for their shared settings.
-func (n *node) askSettings(ctx context.Context) memberSettings {
+func (n *node) askSettings(ctx context.Context) health.MemberSettings {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	s := n.members.State()
-	all := memberSettings{n.dir.Node.String(): n.sharedSettings()}
+	all := health.MemberSettings{n.dir.Node.String(): n.sharedSettings()}
 	var mu sync.Mutex
 	var wait sync.WaitGroup
 	for member := range s.Nodes {
@@ -69,49 +61,13 @@ func (n *node) askSettings(ctx context.Context) memberSettings {
 			continue
 		}
 		wait.Go(func() {
-			settings := n.askNode(ctx, member, false).own.Settings
+			settings := n.askNode(ctx, member, false).Report.Settings
 			mu.Lock()
 			defer mu.Unlock()
 			all[member.String()] = settings
 		})
 	}
 	wait.Wait()
-	return all
-}
-
-// answered lists the ids of the nodes whose settings are known, sorted.
-func (m memberSettings) answered() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(m)), func(node string) bool { return m[node] == nil })
-}
-
-// keyFindings names each node that cannot decrypt what another one writes.
-func (m memberSettings) keyFindings() (all []admin.Finding) {
-	nodes := m.answered()
-	for _, node := range nodes {
-		if i := slices.IndexFunc(nodes, func(other string) bool { return !m[node].CanRead(m[other]) }); i >= 0 {
-			f := health.Found(admin.Degraded, "key-missing", m[nodes[i]].WriteKey(), health.ShortID(nodes[i]))
-			f.Node = node
-			all = append(all, f.Advise("do.same-key"))
-		}
-	}
-	return all
-}
-
-// warnings names each setting on which two nodes disagree, once.
-func (m memberSettings) warnings() (all []admin.Finding) {
-	nodes, seen := m.answered(), map[string]bool{}
-	for i, node := range nodes {
-		for _, other := range nodes[i+1:] {
-			for _, name := range m[node].Differences(m[other]) {
-				if !seen[name] {
-					all = append(all, health.Found(admin.Healthy, "setting-differs", name,
-						strconv.Quote(m[node].Values[name]), health.ShortID(node),
-						strconv.Quote(m[other].Values[name]), health.ShortID(other)).About(name).Advise("do.same-setting"))
-				}
-				seen[name] = true
-			}
-		}
-	}
 	return all
 }
 

@@ -26,12 +26,12 @@ func (n *node) space(now time.Time) admin.NodeSpace {
 }
 
 // placeFindings tell that this node promises more than its disks hold, or hardly anything of it.
-func (n *node) placeFindings(time.Time) []admin.Finding {
+func (n *node) placeFindings(time.Time) []health.Finding {
 	given, disks := n.members.State().Nodes[n.dir.Node].Capacity, n.diskCapacity()
 	if !isMuch(given, disks) && (given >= capacityLeast || capacityDoubt(given, disks) == "") {
 		return nil
 	}
-	return []admin.Finding{health.Found(admin.Degraded, "capacity-odd", phrase.Bytes(given), phrase.Bytes(disks)).
+	return []health.Finding{health.Found(health.Degraded, "capacity-odd", phrase.Bytes(given), phrase.Bytes(disks)).
 		Advise("do.correct-capacity", n.dir.Node.Short())}
 }
 
@@ -53,47 +53,6 @@ func capacityDoubt(given, disks int64) string {
 			bytesOf(disks))
 	}
 	return ""
-}
-
-// layoutFindings tell what of the nodes' capacity a layout cannot use, and why.
-func layoutFindings(l admin.Layout) (all []admin.Finding) {
-	zones, offered := map[string]int64{}, int64(0)
-	for _, n := range l.Nodes {
-		if n.Capacity > 0 {
-			zones[n.Zone] += n.Capacity
-			offered += n.Capacity
-		}
-	}
-	if l.Copies == 0 || l.Partitions == 0 || len(zones) == 0 {
-		return nil
-	}
-	smallest := ""
-	for z, c := range zones {
-		if smallest == "" || c < zones[smallest] || c == zones[smallest] && z < smallest {
-			smallest = z
-		}
-	}
-	inUse := l.Usable * int64(l.Copies)
-	why := phrase.New("smallest-zone", smallest, phrase.Bytes(zones[smallest]), l.Copies)
-	if l.Copies > 1 && inUse < offered/2 {
-		f := health.Found(admin.Healthy, "capacity-unused", phrase.Bytes(inUse), phrase.Bytes(offered), why)
-		if inUse < offered/20 { // nobody means that
-			f = f.Advise("do.look-at-capacity")
-			f.State = admin.Degraded
-		}
-		all = append(all, f)
-	}
-	for _, n := range l.Nodes {
-		switch who := phrase.New("node.zone", n.ID.Short(), n.Zone); {
-		case n.Capacity == 0 || n.Partitions > 0:
-		case n.Capacity < l.PartitionBytes:
-			all = append(all, health.Found(admin.Healthy, "node-unused.small", who, phrase.Bytes(n.Capacity),
-				phrase.Bytes(l.PartitionBytes)).About(n.ID.String()))
-		default:
-			all = append(all, health.Found(admin.Healthy, "node-unused.zones", who, why).About(n.ID.String()))
-		}
-	}
-	return all
 }
 
 func bytesOf(n int64) string { return humanize.IBytes(uint64(max(n, 0))) }

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"grange/internal/ops/health"
+
 	"grange/internal/admin"
 	"grange/internal/cluster/layout"
 	"grange/internal/lib/id"
@@ -68,7 +70,7 @@ func TestALayoutTellsWhatItCannotUseAndWhy(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got string
-			for _, f := range layoutFindings(c.l) {
+			for _, f := range health.CheckLayout(c.l) {
 				got += f.String()
 				if f.State != c.state {
 					t.Errorf("got state %s, want %s", f.State, c.state)

@@ -2,12 +2,12 @@ package node
 
 import (
 	"context"
+	"maps"
 	gometrics "runtime/metrics"
 	"slices"
 	"time"
 
 	"grange/internal/admin"
-	"grange/internal/lib/phrase"
 	"grange/internal/lib/worker"
 	"grange/internal/ops/health"
 )
@@ -29,21 +29,25 @@ func (n *node) status(ctx context.Context) admin.Status {
 	for _, f := range n.frontends {
 		s.Listeners[f.name] = f.listener.Addr().String()
 	}
-	settings := memberSettings{s.Node: n.sharedSettings()}
+	settings := health.MemberSettings{s.Node: n.sharedSettings()}
 	switch {
 	case n.membership.expelled(): // what it remembers of the cluster is worth nothing
 		s.Events, s.Findings = n.ownEvents(), n.membership.findings()
 	case len(n.members.State().Nodes) > 1:
-		s.Whole, s.Events, s.Spaces, s.Findings = n.clusterStatus(ctx, settings)
+		facts := n.clusterFacts(ctx)
+		s.Findings = n.waitingFindings(time.Now())
+		s.AddCluster(facts)
+		maps.Copy(settings, facts.MemberSettings())
 	default:
 		s.Events = n.ownEvents()
-		s.Findings = slices.Concat(n.findings(time.Now()), n.lostHere(), n.waitingFindings(time.Now()))
+		s.Findings = slices.Concat(n.findings(time.Now()), health.CheckSingleNodeBlocks(n.repair.Load().Report().Missing),
+			n.waitingFindings(time.Now()))
 		own := n.space(time.Now())
 		own.Partitions = 1
 		s.Spaces = []admin.NodeSpace{own}
 	}
 	if served, written := n.ready(); served == nil && written != nil {
-		s.Findings = append(s.Findings, health.Found(admin.Critical, "writes-refused", written).Advise("do.make-room"))
+		s.Findings = append(s.Findings, health.Found(health.Critical, "writes-refused", written).Advise("do.make-room"))
 	}
 	if u, err := (clusterAPI{n}).Upgrade(ctx); err == nil && u.UnderWay() {
 		s.Upgrade = &u
@@ -65,22 +69,9 @@ func (n *node) status(ctx context.Context) admin.Status {
 		s.Findings = append(s.Findings, n.routeFindings(ctx)...)
 		s.Findings = append(s.Findings, n.certificateFindings(time.Now())...)
 	}
-	for _, f := range s.Events.Failing {
-		s.Findings = append(s.Findings, health.Found(admin.Degraded, "webhook-fails", f.Name, f.Error).About(f.Name).
-			Advise("do.repair-webhook"))
-	}
+	s.Findings = append(s.Findings, health.CheckWebhooks(s.Events)...)
 	s.Services = n.serviceStatus(&s)
 	return s
-}
-
-// lostHere tells what a node that is alone cannot find on its disks: nobody else has it.
-func (n *node) lostHere() []admin.Finding {
-	missing := n.repair.Load().Report().Missing
-	if missing.Blocks == 0 {
-		return nil
-	}
-	return []admin.Finding{health.Found(admin.Critical, "blocks-lost.alone", missing.Blocks, phrase.Bytes(missing.Bytes)).
-		Advise("do.bring-disk")}
 }
 
 // ownEvents are the events in the groups that this node leads.

@@ -7,7 +7,6 @@ import (
 	"net"
 	"time"
 
-	"grange/internal/admin"
 	"grange/internal/node/config"
 	"grange/internal/ops/health"
 )
@@ -44,9 +43,9 @@ func (n *node) skipListener(ctx context.Context, s service, err error) bool {
 	return true
 }
 
-func (n *node) listenerFindings(time.Time) (all []admin.Finding) {
+func (n *node) listenerFindings(time.Time) (all []health.Finding) {
 	for _, f := range n.listenerFailures {
-		all = append(all, health.Found(admin.Degraded, "listener-failed", f.setting, f.address, innermost(f.err)).
+		all = append(all, health.Found(health.Degraded, "listener-failed", f.setting, f.address, innermost(f.err)).
 			About(f.setting).Advise("do.free-port", f.setting))
 	}
 	return all

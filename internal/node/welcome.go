@@ -117,7 +117,8 @@ func (n *node) welcomeHandlers() map[string]transport.Handler {
 // heardTimeout is how long the others may take to say that they know of a block.
 const heardTimeout = 5 * time.Second
 
-// Block implements adminserver.Cluster. When it returns, no node listens to the blocked one any more but those that it names.
+// Block implements adminserver.Cluster. When it returns, no node listens to the blocked one any more but those that it
+// names.
 func (c clusterAPI) Block(ctx context.Context, name string) (admin.Blocked, error) {
 	s, err := c.decided(ctx)
 	if err != nil {
@@ -196,9 +197,9 @@ func (c clusterAPI) untold(ctx context.Context, s *membership.State, blocked id.
 }
 
 // waitingFindings tell of the machines that somebody has to accept or to refuse.
-func (n *node) waitingFindings(now time.Time) (all []admin.Finding) {
+func (n *node) waitingFindings(now time.Time) (all []health.Finding) {
 	for _, w := range n.members.State().Waiting {
-		all = append(all, health.Found(admin.Healthy, "node-waits", now.Sub(w.Since), strconv.Quote(w.Name),
+		all = append(all, health.Found(health.Healthy, "node-waits", now.Sub(w.Since), strconv.Quote(w.Name),
 			strconv.Quote(w.Role.Zone)).About(w.Node.String()).Advise("do.accept", w.Node.Short()))
 	}
 	return all

@@ -3,7 +3,6 @@ package adminserver
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -13,7 +12,6 @@ import (
 	"grange/internal/identity/people"
 	"grange/internal/lib/format"
 	programs "grange/internal/netx/route"
-	"grange/internal/ops/health"
 	"grange/internal/web/hostname"
 )
 
@@ -238,21 +236,4 @@ func toBackend(n admin.NewProgram, zones []string) (b programs.Backend, err erro
 // badRoute is an error of a route in the words for people.
 func badRoute(err error) error {
 	return invalid("%s", strings.TrimPrefix(err.Error(), programs.ErrInvalid.Error()+": "))
-}
-
-// RouteFindings tell which routes lead to nobody.
-func RouteFindings(routes []admin.Route) (all []admin.Finding) {
-	for _, r := range routes {
-		var why []string
-		for _, b := range r.Backends {
-			if b.State == admin.ProgramFails {
-				why = append(why, fmt.Sprintf("%s: %s", b.URL, b.Error))
-			}
-		}
-		if len(why) == len(r.Backends) {
-			all = append(all, health.Found(admin.Degraded, "route-down", r.Host, strings.Join(why, "; ")).About(r.Host).
-				Advise("do.start-program", r.Host))
-		}
-	}
-	return all
 }

@@ -1,0 +1,80 @@
+package health
+
+import (
+	"math"
+	"strings"
+	"time"
+
+	"grange/internal/cluster/reach"
+	"grange/internal/lib/id"
+	"grange/internal/netx/portmap"
+)
+
+const (
+	// maxPacketLoss is the share of retransmitted TCP segments above which a link is reported.
+	maxPacketLoss = 0.03
+	// minLossSegments is how many segments a link must have sent before its loss means anything.
+	minLossSegments = 20_000
+)
+
+// CheckPacketLoss reports a link to another node that retransmits many of its TCP segments.
+func CheckPacketLoss(peer id.Node, segments, resent uint64) []Finding {
+	if segments < minLossSegments {
+		return nil
+	}
+	loss := float64(resent) / float64(segments)
+	if loss <= maxPacketLoss {
+		return nil
+	}
+	return []Finding{Found(Healthy, "line-loses", peer.Short(), int(math.Round(100*loss))).About(peer.String())}
+}
+
+// CheckClock reports that a node's clock is ahead of all others (skew > 0) or behind them.
+func CheckClock(skew time.Duration) []Finding {
+	switch {
+	case skew < 0:
+		return []Finding{Found(Degraded, "clock.behind", -skew).Advise("do.set-clock")}
+	case skew > 0:
+		return []Finding{Found(Degraded, "clock.ahead", skew).Advise("do.set-clock")}
+	}
+	return nil
+}
+
+// CheckClosedPorts reports the ports of a public address that other zones should reach, and do not.
+func CheckClosedPorts(a reach.AddressReport, closed []string) []Finding {
+	if len(closed) == 0 {
+		return nil
+	}
+	ports := strings.Join(closed, ", ")
+	ip := a.IP.String()
+	if !a.Confirmed && a.Source != reach.FromSetting { // a site behind CGNAT can do nothing about it
+		return []Finding{Found(Healthy, "address-closed", ip, ports).About(ip)}
+	}
+	f := Found(Healthy, "port-closed", ports, ip).About(ip)
+	if a.IP.Is6() {
+		return []Finding{f.Advise("do.open-ports", ports)}
+	}
+	return []Finding{f.Advise("do.forward-ports", ports)}
+}
+
+// CheckPortMapping reports why the router does not forward the node's ports.
+func CheckPortMapping(status portmap.Status) []Finding {
+	refused := status.Refused()
+	var f Finding
+	switch {
+	case status.Err != nil:
+		f = Found(Healthy, "port-mapping.no-router", status.Err).Advise("do.enable-port-mapping")
+	case status.External.IsValid() && !reach.Public(status.External):
+		f = Found(Healthy, "port-mapping.second-nat").Advise("do.second-nat")
+	case len(refused) > 0:
+		var ports []string
+		for _, p := range refused {
+			ports = append(ports, p.Port.String())
+		}
+		f = Found(Healthy, "port-mapping.refused", strings.Join(ports, ", "), refused[0].Err).
+			Advise("do.forward-by-hand")
+	default:
+		return nil
+	}
+	return []Finding{f}
+}
