@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/cluster/index/item"
 	"grange/internal/store/db"
 )
 
@@ -46,13 +45,13 @@ func (m *MTA) expire(ctx context.Context) error {
 		return err
 	}
 	for _, s := range []series{traces, greylisted, reputations, rejections, tlsSessions, tlsReported} {
-		old, failure := m.o.Store.ItemPartitions(ctx, b, item.Partitions{
-			Span: item.Span{From: s.name + "/", To: s.all(m.o.Now())[s.keep-1], Bounded: true}, Limit: 1000,
-		})
-		err = errors.Join(err, failure)
-		for _, p := range old.Partitions {
-			err = errors.Join(err, m.o.Store.DeleteItems(ctx, b, p.Key))
-		}
+		oldestKept := s.all(m.o.Now())[s.keep-1]
+		err = errors.Join(err, db.EachPartition(ctx, m.o.Store, b, s.name+"/", func(p db.Partition) error {
+			if p.Key >= oldestKept {
+				return nil
+			}
+			return p.DeleteAll(ctx)
+		}))
 	}
 	return err
 }

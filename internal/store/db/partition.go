@@ -98,6 +98,15 @@ func (p Partition) DeleteAll(ctx context.Context) error {
 	return nil
 }
 
+// CommitWithObject is Commit that stores a staged object in the same proposal. The object may be committed although a
+// condition fails.
+func (p Partition) CommitWithObject(ctx context.Context, o *store.StagedObject, writes ...store.ItemWrite) error {
+	change := p.change(writes)
+	change.Objects = []*store.StagedObject{o}
+	_, err := p.Store.ChangeItems(ctx, p.Bucket, change)
+	return err
+}
+
 // reader and change act for the bucket's owner, which matters if the bucket is encrypted with one of her KMS keys.
 func (p Partition) reader() store.ItemReader {
 	return store.ItemReader{Opener: store.Opener{Account: p.Bucket.Account}}

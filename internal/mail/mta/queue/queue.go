@@ -16,7 +16,6 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/cluster/index/item"
 	"grange/internal/lib/seal"
 	"grange/internal/mail/message"
 	"grange/internal/store"
@@ -132,9 +131,7 @@ func (q *Queue[Job]) Add(ctx context.Context, id, once string, content message.C
 		e.Size, e.ContentKey, e.Created, e.Due = content.Size(), key[:], now, now
 		writes = append(writes, q.entries().Write(e.Key, e, db.IfRevision(0)))
 	}
-	_, err = p.Store.ChangeItems(ctx, p.Bucket, store.ItemChange{
-		Partition: p.Key, Writes: writes, Objects: []*store.StagedObject{staged},
-	})
+	err = p.CommitWithObject(ctx, staged, writes...)
 	if _, repeated := errors.AsType[*store.ConditionError](err); err != nil && !repeated {
 		return fmt.Errorf("commit entries: %w", err)
 	}
@@ -214,9 +211,9 @@ func (q *Queue[Job]) Drop(ctx context.Context, key string) error {
 
 // dropContent deletes the content of a message that has no entry.
 func (q *Queue[Job]) dropContent(ctx context.Context, p db.Partition, id string) error {
-	left, err := p.Store.ItemRevisions(ctx, p.Bucket,
-		item.Range{Partition: partition, Span: item.WithPrefix(entryPrefix + id + "/"), Limit: item.WritesMax})
-	if err == nil && len(left.Items) == 0 && !left.More {
+	undecoded := db.Table[[]byte]{Prefix: entryPrefix + id + "/", Codec: db.Bytes{}} // those of a newer program count
+	left, next, err := undecoded.Page(ctx, p, db.Query{Limit: 1})
+	if err == nil && len(left) == 0 && next == "" {
 		_, err = p.Store.DeleteObject(ctx, p.Bucket, store.DeleteOptions{Key: contentPrefix + id})
 	}
 	return err
