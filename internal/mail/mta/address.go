@@ -207,7 +207,9 @@ func (m *MTA) AddThrowaway(ctx context.Context, by people.Actor, note string) (*
 func (m *MTA) addAddress(ctx context.Context, by people.Actor, a *Address) (*Address, error) {
 	p, _ := parsePath(a.Address)
 	if !localPart.MatchString(strings.ToLower(p.local)) || len(p.local) > 64 {
-		return nil, people.EmailInvalid.Errorf("%q is no address that can be given: write it as ada@example.org, with letters, digits, dots and hyphens", a.Address)
+		return nil, people.EmailInvalid.Errorf(
+			"%q is no address that can be given: write it as ada@example.org, with letters, digits, dots and hyphens",
+			a.Address)
 	}
 	a.Address, a.Created = p.base(), m.o.Now().UTC()
 	m.noteForwarder(a, by)
