@@ -15,7 +15,6 @@ import (
 	"grange/internal/mail/mailbox/filter"
 	"grange/internal/mail/mta/dsn"
 	"grange/internal/store/db"
-	"grange/internal/store/record"
 )
 
 // errForwardLapsed is temporary, so that senders keep the mail until somebody adopts or replaces the forward.
