@@ -121,7 +121,8 @@ func (s *Server) addDNSSecondary(r *http.Request, in admin.DNSSecondary) (admin.
 			address = netip.AddrPortFrom(ip, 53)
 		}
 		if ip := address.Addr(); address.Port() == 0 || ip.IsUnspecified() || ip.IsMulticast() {
-			return admin.DNSTransferKey{}, invalid("%q is not an IP address to notify, such as 192.0.2.53 or [2001:db8::53]:5353", text)
+			return admin.DNSTransferKey{},
+				invalid("%q is not an IP address to notify, such as 192.0.2.53 or [2001:db8::53]:5353", text)
 		}
 		notify = append(notify, address)
 	}

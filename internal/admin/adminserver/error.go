@@ -63,8 +63,7 @@ func fromDomain(err error) *admin.Error {
 		{store.ErrNoSpace, admin.Unavailable, "the disk is full but for its reserve: delete something, or add room"},
 		{
 			quorum.ErrNoMajority, admin.Unavailable,
-			"this node reaches no majority: \"grange status\" tells why; a change that " +
-				"was under way may still take effect",
+			"this node reaches no majority: \"grange status\" tells why; a change that was under way may still take effect",
 		},
 		{store.ErrUnavailable, admin.Unavailable, "the node cannot answer now: try again"},
 		{

@@ -171,7 +171,8 @@ func (s *Server) createKey(r *http.Request, n admin.NewKey) (admin.Key, error) {
 		return admin.Key{}, err
 	}
 	if n.ID != "" || n.Secret != "" {
-		return admin.Key{}, invalid("id and secret are drawn by the node: use /v1/keys/import for a key that exists elsewhere")
+		return admin.Key{},
+			invalid("id and secret are drawn by the node: use /v1/keys/import for a key that exists elsewhere")
 	}
 	k, err := s.o.People.CreateAccessKey(r.Context(), operator(r), o)
 	if err != nil {

@@ -176,7 +176,8 @@ func (s *Server) changeKMSKey(r *http.Request, ch admin.KMSKeyChange) (admin.KMS
 
 func (s *Server) destroyKMSKey(r *http.Request) (admin.KMSKey, error) {
 	if name := r.PathValue("key"); r.URL.Query().Get("confirm") != name {
-		return admin.KMSKey{}, invalid("what the key encrypted is lost for ever when it is destroyed: say so with confirm=%s", name)
+		return admin.KMSKey{},
+			invalid("what the key encrypted is lost for ever when it is destroyed: say so with confirm=%s", name)
 	}
 	return s.updateKMSKey(r, (*kms.Key).Destroy)
 }

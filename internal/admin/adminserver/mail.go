@@ -103,8 +103,7 @@ func (s *Server) findNodes(ctx context.Context, names []string) error {
 	for i, name := range names {
 		all, err := s.o.Cluster.Nodes(ctx)
 		at := slices.IndexFunc(all, func(n admin.NodeInfo) bool {
-			return name == n.Name || name == n.ID ||
-				name == health.ShortID(n.ID)
+			return name == n.Name || name == n.ID || name == health.ShortID(n.ID)
 		})
 		if at < 0 {
 			return cmp.Or(err, invalid("there is no node %q: \"grange node list\" names them", name))
