@@ -63,14 +63,14 @@ func (s Setting) Default() string {
 	if defaults.field(s).IsZero() {
 		return ""
 	}
-	text := defaults.Text(s)
-	if d, ok := defaults.field(s).Interface().(time.Duration); ok && d%time.Minute == 0 {
-		text = fmt.Sprintf("%dm", d/time.Minute)
-		if d%time.Hour == 0 {
-			text = fmt.Sprintf("%dh", d/time.Hour)
-		}
+	d, isDuration := reflect.TypeAssert[time.Duration](defaults.field(s))
+	switch {
+	case isDuration && d%time.Hour == 0:
+		return fmt.Sprintf("%dh", d/time.Hour)
+	case isDuration && d%time.Minute == 0:
+		return fmt.Sprintf("%dm", d/time.Minute)
 	}
-	return text
+	return defaults.Text(s)
 }
 
 // sectionTopics are the headings under which the help and the reference page list the sections' settings.
