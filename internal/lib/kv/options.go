@@ -8,6 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"grange/internal/lib/pebblesched"
 )
 
 // Options say how a [DB] is opened. The zero value is the default for a small machine.
@@ -99,6 +101,7 @@ func (o Options) pebbleOptions(d *DB) *pebble.Options {
 	po.TargetFileSizes[0] = int64(min(max(o.MemTableBytes/16, 256<<10), 2<<20))
 	po.FlushDelayDeleteRange = 10 * time.Second
 	po.FlushSplitBytes = 4 << 20
+	po.Experimental.CompactionScheduler = pebblesched.NewScheduler()
 	po.Experimental.ReadCompactionRate = -1 // reads start no compactions: an idle disk stays quiet
 	for i := range po.Levels {
 		po.Levels[i].BlockSize = 16 << 10

@@ -16,6 +16,7 @@ import (
 
 	"grange/internal/cluster/block"
 	"grange/internal/lib/id"
+	"grange/internal/lib/pebblesched"
 )
 
 const (
@@ -77,6 +78,7 @@ func openIndex(fsys vfs.FS, path string, logger *slog.Logger, events indexEvents
 			return 0, 1
 		},
 	}
+	opts.Experimental.CompactionScheduler = pebblesched.NewScheduler()
 	for i := range opts.Levels {
 		opts.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 	}
