@@ -202,7 +202,7 @@ func (d *Decrypter) open() {
 // Close gives the memory back. It does not close the source.
 func (d *Decrypter) Close() {
 	if d.buf != nil {
-		clear(d.buf[:])
+		clear(d.buf[:min(ChunkSize, max(d.size, 0))+tagSize]) // no chunk of this content is longer
 		chunks.Put(d.buf)
 	}
 	d.buf, d.rest, d.err = nil, nil, io.ErrClosedPipe

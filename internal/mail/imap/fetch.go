@@ -19,7 +19,8 @@ type source uint8
 const (
 	fromEntry source = iota
 	fromSummary
-	fromHeader // the open message, with its header parsed
+	fromContent // the open message
+	fromHeader  // the open message, with its header parsed
 	fromTree
 )
 
@@ -45,7 +46,7 @@ var plainItems = map[string]fetchItem{
 	"UID": {}, "FLAGS": {}, "MODSEQ": {}, "INTERNALDATE": {}, "SAVEDATE": {}, "RFC822.SIZE": {},
 	"ENVELOPE": {source: fromSummary}, "PREVIEW": {source: fromSummary},
 	"BODY": {source: fromTree}, "BODYSTRUCTURE": {source: fromTree},
-	"RFC822":        {source: fromHeader, section: &section{length: math.MaxInt64}, marksSeen: true},
+	"RFC822":        {source: fromContent, section: &section{length: math.MaxInt64}, marksSeen: true},
 	"RFC822.TEXT":   {source: fromHeader, section: &section{length: math.MaxInt64, text: "TEXT"}, marksSeen: true},
 	"RFC822.HEADER": {source: fromHeader, section: &section{length: math.MaxInt64, text: "HEADER"}},
 }
@@ -105,6 +106,8 @@ func (items fetchItems) parseOne(p *imapwire.Parser) fetchItems {
 	case name == "BODY" || name == "BODY.PEEK":
 		if item.name = "BODY"; s.inSummary() {
 			item.source = fromSummary
+		} else if len(s.path) == 0 && s.text == "" {
+			item.source = fromContent
 		} else if len(s.path) == 0 {
 			item.source = fromHeader
 		}
@@ -281,7 +284,11 @@ func (c *conn) writeFetches(
 
 // read does all that can fail before the response begins.
 func (f *fetched) read(content message.Content, need source, items fetchItems) (err error) {
-	if f.content = content; need < fromTree {
+	f.content = content
+	if !slices.ContainsFunc(items, func(i fetchItem) bool { return i.source != fromEntry && i.source != fromContent }) {
+		return nil
+	}
+	if need < fromTree {
 		f.root, err = message.ParseHeader(content)
 		return err
 	}
