@@ -38,7 +38,9 @@ type Backup struct {
 
 // OpenBackup reads the index of a mailbox from such a store.
 func OpenBackup(ctx context.Context, from *store.Store, b *catalog.Bucket) (*Backup, error) {
-	s := &Service{o: Options{Store: from}, accounts: map[id.Bucket]*account{}, closed: true} // it only reads
+	s := &Service{ // it only reads
+		o: Options{Store: from}, accounts: map[id.Bucket]*account{}, committer: newCommitter(), closed: true,
+	}
 	source := s.handleOf(b)
 	x, err := source.current(ctx)
 	if err != nil {
