@@ -123,9 +123,8 @@ func (s *Set) run(ctx context.Context, c *crossing, cross CrossFunc) error {
 type scope struct {
 	Set
 	started sync.WaitGroup
-	// Guarded by Set.mu:
-	ended   bool
-	cancels []context.CancelFunc
+	alive   context.Context    //nolint:containedctx // a signal: it ends with the request
+	stop    context.CancelFunc // called under Set.mu, so that nothing starts after it
 }
 
 type scopeKey struct{}
@@ -134,17 +133,14 @@ type scopeKey struct{}
 // has been answered.
 func Share(ctx context.Context) (_ context.Context, end func()) {
 	s := &scope{Set: Set{maxAge: maxShareTime}}
+	s.alive, s.stop = context.WithCancel(context.WithoutCancel(ctx))
 	return context.WithValue(ctx, scopeKey{}, s), s.end
 }
 
 func (s *scope) end() {
 	s.mu.Lock()
-	s.ended = true
-	cancels := s.cancels
+	s.stop()
 	s.mu.Unlock()
-	for _, cancel := range cancels {
-		cancel()
-	}
 	s.started.Wait()
 }
 
@@ -161,12 +157,7 @@ func IsShared(ctx context.Context) bool { return scopeOf(ctx) != nil }
 
 func scopeOf(ctx context.Context) *scope {
 	s, ok := ctx.Value(scopeKey{}).(*scope)
-	if !ok {
-		return nil
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.ended {
+	if !ok || s.alive.Err() != nil {
 		return nil
 	}
 	return s
@@ -191,17 +182,15 @@ func Start(ctx context.Context, key Key, cross CrossFunc) {
 		return
 	}
 	// A guess must not make the request stale, so it counts as a request of its own.
-	ctx, cancel := context.WithCancel(quorum.Begin(ctx, quorum.Write))
+	guess := quorum.Begin(s.alive, quorum.Write)
 	s.mu.Lock()
-	ended := s.ended
-	if !ended {
-		s.cancels = append(s.cancels, cancel)
-		s.started.Go(func() { run(ctx) })
+	alive := s.alive.Err() == nil
+	if alive {
+		s.started.Go(func() { run(guess) })
 	}
 	s.mu.Unlock()
-	if ended {
-		cancel()
-		run(ctx)
+	if !alive {
+		run(guess) // fails at once, and releases whoever waits for it
 	}
 }
 

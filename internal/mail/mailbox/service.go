@@ -86,13 +86,12 @@ func (s *Service) Close() {
 }
 
 // background starts f, unless the service is closed.
-func (s *Service) background(f func(context.Context)) bool {
+func (s *Service) background(f func(context.Context)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.closed {
 		s.start(f)
 	}
-	return !s.closed
 }
 
 func bucketName(a id.Account) string { return bucketPrefix + hex.EncodeToString(a[:16]) }
