@@ -327,19 +327,19 @@ func (c *Client) ChangeSite(ctx context.Context, site string, in admin.SiteChang
 
 // AddRoute calls POST /v1/routes.
 // Add a reverse proxy route for a host name.
-func (c *Client) AddRoute(ctx context.Context, in admin.NewRoute) (admin.Route, error) {
+func (c *Client) AddRoute(ctx context.Context, in admin.NewRoute) (health.Route, error) {
 	return call(ctx, c, admin.OpAddRoute, in, nil)
 }
 
 // Route calls GET /v1/routes/{host}.
 // Get a reverse proxy route.
-func (c *Client) Route(ctx context.Context, host string) (admin.Route, error) {
+func (c *Client) Route(ctx context.Context, host string) (health.Route, error) {
 	return fetch(ctx, c, admin.OpRoute, nil, host)
 }
 
 // ChangeRoute calls PATCH /v1/routes/{host}.
 // Update a route's upstreams, health check or login requirement.
-func (c *Client) ChangeRoute(ctx context.Context, host string, in admin.RouteChange) (admin.Route, error) {
+func (c *Client) ChangeRoute(ctx context.Context, host string, in admin.RouteChange) (health.Route, error) {
 	return call(ctx, c, admin.OpChangeRoute, in, nil, host)
 }
 
