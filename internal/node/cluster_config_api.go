@@ -14,6 +14,8 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/admin/adminserver"
+	"grange/internal/admin/clusteradmin"
+	"grange/internal/cluster/membership"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
 	"grange/internal/netx/certfile"
@@ -84,7 +86,7 @@ func (c configAPI) own(ctx context.Context) admin.NodeConfig {
 func (c configAPI) ClusterConfig(ctx context.Context) (admin.ClusterConfig, error) {
 	s, self := c.n.members.State(), c.n.dir.Node
 	members := []id.Node{self}
-	for _, member := range nodesByZone(s) {
+	for _, member := range membership.NodesByZone(s) {
 		if member.ID != self && !s.Expelled(member.ID) {
 			members = append(members, member.ID)
 		}
@@ -121,7 +123,7 @@ func (c configAPI) ask(ctx context.Context, member id.Node) (out admin.NodeConfi
 
 // ChangeConfig implements adminserver.Configuration. When it returns, every node that answered has stored the change.
 func (c configAPI) ChangeConfig(ctx context.Context, ch admin.ConfigChange) (admin.ClusterConfig, error) {
-	if _, err := clusterAPI(c).decided(ctx); err != nil {
+	if _, err := c.n.clusterAdmin.FreshForChange(ctx); err != nil {
 		return admin.ClusterConfig{}, err
 	}
 	if err := c.n.catalog.Allow(ctx, format.Five); err != nil {
@@ -188,7 +190,7 @@ func changedValues(before map[string]string, ch admin.ConfigChange) (map[string]
 
 // RestartNode implements adminserver.Configuration.
 func (c configAPI) RestartNode(ctx context.Context, name string) error {
-	to, err := find(c.n.members.State(), name)
+	to, err := clusteradmin.FindNode(c.n.members.State(), name)
 	if err != nil {
 		return err
 	}

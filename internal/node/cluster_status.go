@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/admin/clusteradmin"
+	"grange/internal/cluster/membership"
 	"grange/internal/cluster/repair"
 	"grange/internal/lib/id"
 	"grange/internal/ops/health"
@@ -33,7 +35,7 @@ func (n *node) ownStatus(ctx context.Context) health.NodeReport {
 	if running := n.running.Load(); running != nil { // others may ask while this node starts
 		out.Findings, out.SetAside, out.Trust = n.findings(time.Now()), n.setAside(), n.trust()
 		out.Space = new(n.space(time.Now()))
-		links, _ := clusterAPI{n}.Links(ctx) // from memory
+		links, _ := n.clusterAdmin.Links(ctx) // from memory
 		out.Machine = &admin.Machine{Disks: n.diskStatus(), Reach: health.ReachOf(links)}
 		for _, f := range out.Findings {
 			out.Problems = append(out.Problems, f.String())
@@ -72,10 +74,10 @@ func (n *node) clusterFacts(ctx context.Context) health.ClusterFacts {
 	defer cancel()
 	s := n.members.State()
 	facts := health.ClusterFacts{
-		Epoch: s.Cluster.Epoch, Placement: s.Layout(), Layout: currentLayout(s), Groups: sortedGroups(s), Leaving: leaving(s),
+		Epoch: s.Cluster.Epoch, Placement: s.Layout(), Layout: clusteradmin.CurrentLayout(s), Groups: membership.SortedGroups(s), Leaving: clusteradmin.Leaving(s),
 	}
-	facts.Nodes, _ = clusterAPI{n}.Nodes(ctx) // from memory
-	facts.Links, _ = clusterAPI{n}.Links(ctx) // from memory
+	facts.Nodes, _ = n.clusterAdmin.Nodes(ctx) // from memory
+	facts.Links, _ = n.clusterAdmin.Links(ctx) // from memory
 	facts.Answers = n.askAll(ctx, facts.Nodes)
 	return facts
 }

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/admin/clusteradmin"
 	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/membership"
 	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
 	"grange/internal/lib/kv"
@@ -95,9 +97,9 @@ func (n *node) tellHistory(_ context.Context, _ id.Node, span []byte) ([]byte, e
 
 // gatherHistory adds up the history of the node that is named, or of all.
 func (n *node) gatherHistory(ctx context.Context, span timeseries.Span, name string) (h admin.History, err error) {
-	nodes := nodesByZone(n.members.State())
+	nodes := membership.NodesByZone(n.members.State())
 	if name != "" {
-		one, err := find(n.members.State(), name)
+		one, err := clusteradmin.FindNode(n.members.State(), name)
 		if err != nil {
 			return h, err
 		}

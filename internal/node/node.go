@@ -15,10 +15,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"grange/internal/ops/health"
-
 	"golang.org/x/sync/errgroup"
 
+	"grange/internal/admin/clusteradmin"
 	"grange/internal/association"
 	"grange/internal/calendar"
 	"grange/internal/calendar/push"
@@ -62,6 +61,7 @@ import (
 	"grange/internal/node/config"
 	"grange/internal/node/datadir"
 	"grange/internal/ops/alert"
+	"grange/internal/ops/health"
 	"grange/internal/ops/timeseries"
 	"grange/internal/raft/raftgroup"
 	"grange/internal/s3/k2v"
@@ -69,6 +69,7 @@ import (
 	"grange/internal/store/accesslog"
 	"grange/internal/web/certificates"
 	"grange/internal/web/site"
+	"grange/internal/web/upstream"
 )
 
 // Options say what to run.
@@ -103,74 +104,74 @@ type node struct {
 	started time.Time
 	limit   int64 // of memory
 
-	dir        *datadir.Dir
-	token      string
-	cert       *certfile.Pair // nil: none
-	frontends  []*frontend    // of the services, in their order
-	adminAPI   adminAPI
-	meta       *kv.DB
-	room       *diskspace.Monitor
-	shortages  *diskspace.Cluster
-	syncs      membership.SyncLatency
-	rpc        *relay.Network
-	endpoint   *discovery.Endpoint
-	recovery   *recovery.Coordinator
-	meet       *discovery.Service // nil until the cluster is known
-	reach      reachability
-	names      nameBook
-	refusals   refusals
-	troubles   health.RecentEvents
-	health     readinessCheck
-	membership expulsionWatch
-	keyWatch   keyWatch
-	growth     *diskspace.Growth
-	alerts     *alert.Alerts
-	history    timeseries.Recorder
-	unopened   unopened
-	clocks     *clock.Majority
-	members    *membership.Directory
-	groups     *raftgroup.Host
-	quorum     *quorum.Monitor
-	peerUp     chan struct{} // wakes watchQuorum
-	catalog    *catalog.Client
-	cluster    catalog.Cluster
-	staged     atomic.Pointer[membership.Staged] // as it was computed last; nil: it was applied
-	blocks     *disk.Store                       // of this node
-	opened     atomic.Pointer[disk.Store]        // the same, for those that may come before it
-	ring       *seal.Ring                        // nil: none
-	shared     *replicated.Store                 // of the whole cluster
-	remote     *remote.Client
-	driver     atomic.Pointer[membership.Driver] // nil until this node is in the cluster
-	repair     atomic.Pointer[repair.Repair]
-	suspects   *repair.Reporter
-	changes    *watch.Hub
-	replicas   *replica.Groups
-	store      *store.Store
-	sites      *site.Sites
-	files      *files.Files
-	mailboxes  *mailbox.Service
-	calendars  *calendar.Service
-	affairs    *association.Service
-	push       *push.Service
-	junk       *junk.Classifier
-	webmail    *console.Mail
-	spool      *spool.Spool
-	passwords  *password.Hasher
-	people     *people.People
-	logins     *oidc.Server                 // of members to other programs; nil: the node shows no pages for people
-	console    http.Handler                 // nil: the node shows no pages for people
-	trusted    func(client netip.Addr) bool // tells which clients are proxies whose word counts
-	objectsAPI func() http.Handler          // the S3 API, made when it is first asked for
-	itemEvents func() k2v.Events            // of all K2V APIs
-	imap       *imap.Server                 // nil: it is off
-	dav        http.Handler                 // nil: it is off
-	jmap       *jmap.Server                 // nil: it is off
-	ldap       *ldap.Server                 // nil: it is off
-	notifier   *store.Notifier
-	routes     *routes
-	hosts      *signin.Hosts // logs people in where a program has no login of its own
-	workers    *workers
-	running    atomic.Pointer[workers] // the same, for those that may come before it
+	dir          *datadir.Dir
+	token        string
+	cert         *certfile.Pair // nil: none
+	frontends    []*frontend    // of the services, in their order
+	adminAPI     adminAPI
+	meta         *kv.DB
+	room         *diskspace.Monitor
+	shortages    *diskspace.Cluster
+	syncs        membership.SyncLatency
+	rpc          *relay.Network
+	endpoint     *discovery.Endpoint
+	recovery     *recovery.Coordinator
+	meet         *discovery.Service // nil until the cluster is known
+	reach        reachability
+	names        nameBook
+	refusals     refusals
+	troubles     health.RecentEvents
+	health       readinessCheck
+	membership   expulsionWatch
+	keyWatch     keyWatch
+	growth       *diskspace.Growth
+	alerts       *alert.Alerts
+	history      timeseries.Recorder
+	unopened     unopened
+	clocks       *clock.Majority
+	members      *membership.Directory
+	groups       *raftgroup.Host
+	quorum       *quorum.Monitor
+	peerUp       chan struct{} // wakes watchQuorum
+	catalog      *catalog.Client
+	cluster      catalog.Cluster
+	clusterAdmin *clusteradmin.Service      // nil until the cluster is known
+	blocks       *disk.Store                // of this node
+	opened       atomic.Pointer[disk.Store] // the same, for those that may come before it
+	ring         *seal.Ring                 // nil: none
+	shared       *replicated.Store          // of the whole cluster
+	remote       *remote.Client
+	driver       atomic.Pointer[membership.Driver] // nil until this node is in the cluster
+	repair       atomic.Pointer[repair.Repair]
+	suspects     *repair.Reporter
+	changes      *watch.Hub
+	replicas     *replica.Groups
+	store        *store.Store
+	sites        *site.Sites
+	files        *files.Files
+	mailboxes    *mailbox.Service
+	calendars    *calendar.Service
+	affairs      *association.Service
+	push         *push.Service
+	junk         *junk.Classifier
+	webmail      *console.Mail
+	spool        *spool.Spool
+	passwords    *password.Hasher
+	people       *people.People
+	logins       *oidc.Server                 // of members to other programs; nil: the node shows no pages for people
+	console      http.Handler                 // nil: the node shows no pages for people
+	trusted      func(client netip.Addr) bool // tells which clients are proxies whose word counts
+	objectsAPI   func() http.Handler          // the S3 API, made when it is first asked for
+	itemEvents   func() k2v.Events            // of all K2V APIs
+	imap         *imap.Server                 // nil: it is off
+	dav          http.Handler                 // nil: it is off
+	jmap         *jmap.Server                 // nil: it is off
+	ldap         *ldap.Server                 // nil: it is off
+	notifier     *store.Notifier
+	routes       *upstream.Router
+	hosts        *signin.Hosts // logs people in where a program has no login of its own
+	workers      *workers
+	running      atomic.Pointer[workers] // the same, for those that may come before it
 
 	configCopy       *configCopy
 	listenerFailures []listenerFailure
@@ -441,7 +442,7 @@ func (n *node) firstStart(ctx context.Context) error {
 				slog.String("person", f.AdminPerson))
 		}
 	}
-	if doubt := capacityDoubt(int64(n.c.Capacity), n.diskCapacity()); doubt != "" && !n.dir.Identity.Ready {
+	if doubt := health.CapacityDoubt(int64(n.c.Capacity), n.diskCapacity()); doubt != "" && !n.dir.Identity.Ready {
 		n.log.LogAttrs(ctx, slog.LevelWarn, "the capacity may be wrong: check --capacity", slog.String("doubt", doubt))
 	}
 	if err := n.dir.Remember(n.blocks.Disks()); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/admin/adminserver"
+	"grange/internal/admin/clusteradmin"
 	"grange/internal/lib/id"
 	"grange/internal/raft/transport"
 	"grange/internal/s3"
@@ -66,7 +67,7 @@ func (n *node) takeWorkerOrder(_ context.Context, _ id.Node, request []byte) ([]
 
 // workersAt passes an order on to the workers of a node.
 func (n *node) workersAt(ctx context.Context, name string, o admin.WorkerOrder) ([]admin.Worker, error) {
-	to, err := find(n.members.State(), name)
+	to, err := clusteradmin.FindNode(n.members.State(), name)
 	if err != nil {
 		return nil, err
 	}

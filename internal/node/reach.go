@@ -13,6 +13,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/discovery"
+	"grange/internal/cluster/membership"
 	"grange/internal/cluster/reach"
 	"grange/internal/lib/handover"
 	"grange/internal/lib/id"
@@ -102,7 +103,7 @@ func (r *reachability) state() reach.NodeState {
 
 func (r *reachability) members() (all []reach.Member) {
 	s := r.n.members.State()
-	for _, node := range nodesByZone(s) {
+	for _, node := range membership.NodesByZone(s) {
 		if s.Expelled(node.ID) {
 			continue
 		}

@@ -67,7 +67,7 @@ func invitationOf(l *config.Loaded) (membership.Token, error) {
 // storeUse says why the store may hold something; empty: it holds nothing. Whatever is stored belongs to an account
 // or a person.
 func (n *node) storeUse(ctx context.Context) (string, error) {
-	s, err := clusterAPI{n}.fresh(ctx)
+	s, err := n.clusterAdmin.Fresh(ctx)
 	if err != nil {
 		return "", err
 	}

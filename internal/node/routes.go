@@ -21,11 +21,12 @@ import (
 	"grange/internal/node/config"
 	"grange/internal/ops/health"
 	"grange/internal/web/proxy"
+	"grange/internal/web/upstream"
 )
 
 // startRoutes follows the routes of the catalog.
 func (n *node) startRoutes(context.Context) error {
-	n.routes = newRoutes(routeOptions{
+	n.routes = upstream.New(upstream.Options{
 		Zone:  func() string { return n.members.State().Nodes[n.dir.Node].Zone },
 		Nodes: n.members.InZone, Net: n.rpc,
 		Listeners: func() []net.Addr {
@@ -41,8 +42,8 @@ func (n *node) startRoutes(context.Context) error {
 			RequestsMax: n.budget.passed, Answered: n.routeAnswered(), Logger: n.log,
 		},
 	})
-	n.rpc.Methods.HandleStreams(n.routes.streams())
-	n.rpc.Methods.Handle(n.routes.calls())
+	n.rpc.Methods.HandleStreams(n.routes.Streams())
+	n.rpc.Methods.Handle(n.routes.Handlers())
 	n.members.Watch(func(*membership.State) { n.readRoutes() })
 	context.AfterFunc(n.stopping, n.routes.Drain)
 	n.run("health of other programs", restartAfterPanic("route health check", n.routes.Run))
@@ -144,7 +145,7 @@ func (n *node) routeFindings(ctx context.Context) []health.Finding {
 	if err != nil {
 		return []health.Finding{health.Found(health.Degraded, "routes-unreadable", err)}
 	}
-	n.routes.ask(ctx, all)
+	n.addUpstreamHealth(ctx, all)
 	return health.CheckRoutes(all)
 }
 
@@ -153,5 +154,30 @@ func (n *node) askPrograms(ctx context.Context, all []admin.Route) {
 	if err := n.members.Refresh(); err != nil {
 		n.log.LogAttrs(ctx, slog.LevelWarn, "the catalog could not be read again", slog.Any("error", err))
 	}
-	n.routes.ask(ctx, all)
+	n.addUpstreamHealth(ctx, all)
+}
+
+// addUpstreamHealth fills in the state of each route's upstreams.
+func (n *node) addUpstreamHealth(ctx context.Context, all []health.Route) {
+	var zones []string
+	for _, r := range all {
+		for _, b := range r.Backends {
+			zones = append(zones, b.Zone)
+		}
+	}
+	report := n.routes.Ask(ctx, zones)
+	for _, r := range all {
+		for i := range r.Backends {
+			b := &r.Backends[i]
+			status, known := report.Status(r.Host, route.Backend{URL: b.URL, Zone: b.Zone})
+			if !known {
+				continue
+			}
+			b.Since, b.Error = status.Since, status.Error
+			b.State = health.ProgramAnswers
+			if status.Error != "" {
+				b.State = health.ProgramFails
+			}
+		}
+	}
 }

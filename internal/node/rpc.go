@@ -69,7 +69,8 @@ func (n *node) startTransport(clusterID [16]byte) error {
 	n.rpc.Methods.Handle(n.meet.Handlers())
 	n.rpc.Methods.Handle(membership.RejoinHandlers(n.catalog, n.members))
 	n.rpc.Methods.Handle(n.recovery.Handlers())
-	n.rpc.Methods.Handle(n.welcomeHandlers())
+	n.clusterAdmin = n.newClusterAdmin()
+	n.rpc.Methods.Handle(n.clusterAdmin.Handlers())
 	n.rpc.Attach(t, relay.Peers{
 		Members: n.members.Members, May: n.may,
 		IsMember: func(other id.Node) bool { return n.members.Has(other) && !n.members.State().Expelled(other) },

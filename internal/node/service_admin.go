@@ -30,7 +30,7 @@ func (n *node) adminService() service {
 func (n *node) openAdminAPI() {
 	n.metrics.registry.MustRegister(collector{n})
 	n.adminAPI.now.Store(new(http.Handler(adminserver.New(adminserver.Options{
-		Catalog: n.catalog, Store: n.store, Workers: n.workers, Cluster: clusterAPI{n}, Backups: n.backups, Status: n.status,
+		Catalog: n.catalog, Store: n.store, Workers: n.workers, Cluster: n.clusterAdmin, Backups: n.backups, Status: n.status,
 		People: n.people, LoginClients: n.people, PeopleURL: n.consoleURL, Alerts: n.alerts, Mail: n.mta,
 		Sites: n.sites, Objects: n.store, SiteURL: n.siteURL, DNSNames: n.dnsNames, DNSServices: n.dnsServices,
 		AddAddresses: n.reach.addAdvice, Reachability: n.reach.describe, Affairs: n.affairs, Zones: n.dns,

@@ -49,7 +49,7 @@ func (n *node) status(ctx context.Context) admin.Status {
 	if served, written := n.ready(); served == nil && written != nil {
 		s.Findings = append(s.Findings, health.Found(health.Critical, "writes-refused", written).Advise("do.make-room"))
 	}
-	if u, err := (clusterAPI{n}).Upgrade(ctx); err == nil && u.UnderWay() {
+	if u, err := n.clusterAdmin.Upgrade(ctx); err == nil && u.UnderWay() {
 		s.Upgrade = &u
 	}
 	for _, w := range n.workers.Workers() {

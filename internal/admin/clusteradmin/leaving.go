@@ -1,4 +1,4 @@
-package node
+package clusteradmin
 
 import (
 	"context"
@@ -6,18 +6,17 @@ import (
 	"slices"
 	"time"
 
-	"grange/internal/ops/health"
-
 	"grange/internal/admin"
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/membership"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
+	"grange/internal/ops/health"
 )
 
-// leaving are the nodes that hold nothing any more and may still have the only copy of a block, with those whose proof
+// Leaving are the nodes that hold nothing any more and may still have the only copy of a block, with those whose proof
 // is missing.
-func leaving(s *membership.State) []admin.Leaving {
+func Leaving(s *membership.State) []admin.Leaving {
 	var out []admin.Leaving
 	l := s.Layout()
 	for _, f := range l.Former {
@@ -50,18 +49,18 @@ func unprovenFor(l *catalog.Layout, f catalog.Former) (holders []id.Node) {
 
 // mayGo refuses to forget a node as long as others still work on having its copies. The catalog would let it go when
 // two zones of three have them; that is for holders that are gone for good.
-func (c clusterAPI) mayGo(ctx context.Context, s *membership.State, n id.Node) error {
+func (c *Service) mayGo(ctx context.Context, s *membership.State, n id.Node) error {
 	l := s.Layout()
 	for _, f := range l.Former {
 		if f.Node != n || l.Holds(n) {
 			continue
 		}
-		working := slices.ContainsFunc(unprovenFor(&l, f), func(h id.Node) bool { return h == c.n.dir.Node || c.n.rpc.Up(h) })
+		working := slices.ContainsFunc(unprovenFor(&l, f), func(h id.Node) bool { return h == c.o.Self || c.o.Network.Up(h) })
 		if !working && len(l.Awaited(n)) == 0 {
 			return nil
 		}
 		var status health.Status
-		status.AddCluster(c.n.clusterFacts(ctx))
+		status.AddCluster(c.o.Facts(ctx))
 		i := slices.IndexFunc(status.Whole.Leaving, func(l admin.Leaving) bool { return l.Node == n.String() })
 		if i < 0 {
 			return nil // they have just proven it

@@ -1,8 +1,7 @@
-package node
+package upstream
 
 import (
 	"bufio"
-	"context"
 	"crypto/ed25519"
 	"encoding/json"
 	"errors"
@@ -17,9 +16,6 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/ops/health"
-
-	"grange/internal/admin"
 	"grange/internal/lib/id"
 	"grange/internal/netx/route"
 	"grange/internal/raft/transport"
@@ -35,14 +31,14 @@ const chat = "chat.example.org"
 type twoTowns struct {
 	net   *mem.Network
 	ends  map[byte]*mem.Node
-	nodes map[byte]*routes
+	nodes map[byte]*Router
 }
 
 func newTwoTowns(t *testing.T, listeners ...net.Addr) *twoTowns {
-	w := &twoTowns{net: mem.New(), ends: map[byte]*mem.Node{}, nodes: map[byte]*routes{}}
+	w := &twoTowns{net: mem.New(), ends: map[byte]*mem.Node{}, nodes: map[byte]*Router{}}
 	zones := map[byte]string{1: "berlin", 2: "berlin", 3: "lyon"}
 	for n, zone := range zones {
-		o := routeOptions{
+		o := Options{
 			Zone: func() string { return zone },
 			Nodes: func(zone string) (all []id.Node) {
 				for other := range byte(4) {
@@ -59,9 +55,9 @@ func newTwoTowns(t *testing.T, listeners ...net.Addr) *twoTowns {
 		methods := map[string]transport.Handler{}
 		end := w.net.Join(id.Node{n}, methods)
 		o.Net = end
-		w.ends[n], w.nodes[n] = end, newRoutes(o)
-		maps.Copy(methods, w.nodes[n].calls())
-		end.ServeStreams(w.nodes[n].streams())
+		w.ends[n], w.nodes[n] = end, New(o)
+		maps.Copy(methods, w.nodes[n].Handlers())
+		end.ServeStreams(w.nodes[n].Streams())
 	}
 	return w
 }
@@ -79,7 +75,7 @@ func (p towns) Members() []id.Node { return slices.Collect(maps.Keys(p)) }
 
 // newTownsOverTLS are a node of berlin (1) and one of lyon (3), joined as nodes are.
 func newTownsOverTLS(t *testing.T) *twoTowns {
-	w := &twoTowns{nodes: map[byte]*routes{}}
+	w := &twoTowns{nodes: map[byte]*Router{}}
 	keys, listeners, members := map[byte]ed25519.PrivateKey{}, map[byte]net.Listener{}, towns{}
 	names := map[string]id.Node{}
 	for n, zone := range map[byte]string{1: "berlin", 3: "lyon"} {
@@ -96,13 +92,13 @@ func newTownsOverTLS(t *testing.T) *twoTowns {
 		})
 		must(t, err)
 		t.Cleanup(transporttest.Start(t, transporttest.End{Run: end.Run}, new(transporttest.Recorder)))
-		w.nodes[n] = newRoutes(routeOptions{
+		w.nodes[n] = New(Options{
 			Zone: func() string { return zone }, Nodes: func(zone string) []id.Node { return []id.Node{names[zone]} },
 			Listeners: func() []net.Addr { return nil }, Net: end, OthersMax: 10,
 			Proxy: proxy.Options{Restart: time.Nanosecond},
 		})
-		methods.Handle(w.nodes[n].calls())
-		methods.HandleStreams(w.nodes[n].streams())
+		methods.Handle(w.nodes[n].Handlers())
+		methods.HandleStreams(w.nodes[n].Streams())
 	}
 	return w
 }
@@ -251,60 +247,6 @@ func TestBodiesReachAnotherZoneWholeOrNotAtAll(t *testing.T) {
 	}
 }
 
-func TestTheFrontDoorLeadsToPrograms(t *testing.T) {
-	l := settings(t, t.TempDir(), "GRANGE_WEB_LISTEN=127.0.0.1:0")
-	r := start(t, l)
-	program := echo(t)
-	for _, host := range []string{chat, "*.apps.example.org"} {
-		_, err := r.client(t, l).AddRoute(t.Context(), admin.NewRoute{Host: host, RouteChange: admin.RouteChange{
-			Backends: []admin.NewProgram{{URL: program.URL}},
-		}})
-		must(t, err)
-	}
-	for host, want := range map[string]int{
-		chat: http.StatusOK, "wiki.apps.example.org": http.StatusOK, "a.b.apps.example.org": http.StatusMethodNotAllowed,
-	} {
-		post, err := http.NewRequestWithContext(t.Context(), http.MethodPost, r.Services["web"], strings.NewReader("hi"))
-		must(t, err)
-		post.Host = host
-		answer, err := http.DefaultClient.Do(post)
-		must(t, err)
-		text, err := io.ReadAll(answer.Body)
-		must(t, err)
-		answer.Body.Close()
-		if answer.StatusCode != want || (string(text) == "hi") != (want == http.StatusOK) {
-			t.Errorf("%s: got %d %q, want %d", host, answer.StatusCode, text, want)
-		}
-	}
-}
-
-func TestARouteToNobodyIsAProblem(t *testing.T) {
-	t.Parallel()
-	l := settings(t, t.TempDir())
-	r := start(t, l)
-	c, program := r.client(t, l), echo(t)
-	_, err := c.AddRoute(t.Context(), admin.NewRoute{Host: chat, RouteChange: admin.RouteChange{
-		Backends: []admin.NewProgram{{URL: program.URL}},
-	}})
-	must(t, err)
-	found, err := c.Route(t.Context(), chat)
-	must(t, err)
-	if b := found.Backends[0]; b.State != admin.ProgramAnswers || b.Zone != "home" {
-		t.Errorf("got %+v", b)
-	}
-	program.Close()
-	r.waitForProblem(t, l, "program behind "+chat+" answers")
-	_, err = c.AddRoute(t.Context(), admin.NewRoute{Host: chat, RouteChange: admin.RouteChange{
-		Backends: []admin.NewProgram{{URL: r.Admin}},
-	}})
-	if !errors.Is(err, &admin.Error{Code: admin.Exists}) {
-		t.Errorf("a second route: got %v", err)
-	}
-	_, err = c.ChangeRoute(t.Context(), chat, admin.RouteChange{Backends: []admin.NewProgram{{URL: r.Admin}}})
-	must(t, err)
-	r.waitForProblem(t, l, errOwnListener.Error())
-}
-
 // A member names a route of the catalog, never an address of its choice.
 func TestOtherNodesReachOnlyWhatARouteNames(t *testing.T) {
 	w, program, secret := newTwoTowns(t), echo(t), echo(t)
@@ -367,30 +309,31 @@ func TestEveryNodeTellsHowProgramsAre(t *testing.T) {
 	w, program := newTwoTowns(t), echo(t)
 	dead := echo(t)
 	dead.Close()
-	w.set(route.Backend{URL: program.URL, Zone: "berlin"}, route.Backend{URL: dead.URL, Zone: "lyon"})
-	states := func(n byte) string {
-		r := []admin.Route{{Host: chat, Backends: []admin.Program{
-			{URL: program.URL, Zone: "berlin", State: admin.ProgramUnknown},
-			{URL: dead.URL, Zone: "lyon", State: admin.ProgramUnknown},
-		}}}
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-		defer cancel()
-		w.nodes[n].ask(ctx, r)
-		if findings := health.CheckRoutes(r); len(findings) > 0 {
-			return findings[0].Text
+	backends := []route.Backend{{URL: program.URL, Zone: "berlin"}, {URL: dead.URL, Zone: "lyon"}}
+	w.set(backends...)
+	states := func(n byte) (all string) {
+		report := w.nodes[n].Ask(t.Context(), []string{"berlin", "lyon"})
+		for _, b := range backends {
+			status, known := report.Status(chat, b)
+			all += fmt.Sprintf("%v %q;", known, status.Error)
 		}
-		b := r[0].Backends
-		return fmt.Sprintf("%s %q, %s %q", b[0].State, b[0].Error, b[1].State, b[1].Error)
+		return all
 	}
 	for n := range w.nodes {
-		if got, want := states(n), `answers "", fails "connection refused"`; got != want {
+		if got, want := states(n), `true "";true "connection refused";`; got != want {
 			t.Errorf("node %d: got %s, want %s", n, got, want)
 		}
 	}
 	w.net.Isolate(id.Node{1}, true)
 	w.net.Isolate(id.Node{2}, true)
-	if got := states(3); !strings.Contains(got, "no program behind "+chat+" answers") ||
-		!strings.Contains(got, "no node of zone berlin can be reached") {
-		t.Errorf("with the zone down: got %s", got)
+	if got, want := states(3), `true "no node of zone berlin can be reached";true "connection refused";`; got != want {
+		t.Errorf("with the zone down: got %s, want %s", got, want)
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

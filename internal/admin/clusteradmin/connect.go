@@ -1,4 +1,4 @@
-package node
+package clusteradmin
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 )
 
 // Connect implements adminserver.Cluster.
-func (c clusterAPI) Connect(ctx context.Context, text string) (admin.Connection, error) {
+func (c *Service) Connect(ctx context.Context, text string) (admin.Connection, error) {
 	at := text
 	if _, _, err := net.SplitHostPort(text); err != nil {
 		at = net.JoinHostPort(text, strconv.Itoa(lan.Port)) // the default of cluster.listen is the same port
@@ -28,7 +28,7 @@ func (c clusterAPI) Connect(ctx context.Context, text string) (admin.Connection,
 			Message: fmt.Sprintf("%q is no address: write a host, or host:port", text),
 		}
 	}
-	t := c.n.rpc.Direct()
+	t := c.o.Network.Direct()
 	who, err := t.Identify(ctx, at)
 	if err != nil {
 		return admin.Connection{}, &admin.Error{
@@ -36,16 +36,16 @@ func (c clusterAPI) Connect(ctx context.Context, text string) (admin.Connection,
 			Message: "no member is at " + at + ": " + whyNobody(err),
 		}
 	}
-	c.n.meet.Book().Reached(who, at)
-	c.n.rpc.AwaitUp(ctx, who)
+	c.o.Discovery.Book().Reached(who, at)
+	c.o.Network.AwaitUp(ctx, who)
 	found := admin.Connection{Node: who.String(), Address: at, Reached: 1, Nodes: 1}
-	for _, s := range c.n.rpc.Stats() {
+	for _, s := range c.o.Network.Stats() {
 		found.Nodes++
 		if s.State == tlsnet.Up {
 			found.Reached++
 		}
 		if s.Node == who {
-			found.Name = c.n.members.State().Nodes[who].Name
+			found.Name = c.o.Members.State().Nodes[who].Name
 			found.Up, found.Error = s.State == tlsnet.Up, s.Err
 		}
 	}

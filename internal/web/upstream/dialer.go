@@ -1,4 +1,9 @@
-package node
+// Package upstream connects the reverse proxy to upstreams in any zone.
+//
+// Programs beside grange, such as a chat, run in one home, at an address that means nothing in the others. So a node
+// reaches those of its own zone directly, and for all others asks a node of their zone to join it with them. That one
+// looks the program up in its own catalog: whoever calls can name a route, and no address.
+package upstream
 
 import (
 	"cmp"
@@ -22,10 +27,6 @@ import (
 	"grange/internal/raft/transport"
 	"grange/internal/web/proxy"
 )
-
-// Programs beside grange, such as a chat, run in one home, at an address that means nothing in the others. So a node
-// reaches those of its own zone directly, and for all others asks a node of their zone to join it with them. That one
-// looks the program up in its own catalog: whoever calls can name a route, and no address.
 
 const (
 	methodProgram  = "route/program" // joins the caller with a program
@@ -54,8 +55,8 @@ type programRequest struct {
 	URL     string `json:"url,omitempty"`
 }
 
-// routeOptions are what routes need of a node.
-type routeOptions struct {
+// Options are what routes need of a node.
+type Options struct {
 	Zone func() string
 	// Nodes are the other nodes of a zone that can be reached, nearest first.
 	Nodes func(zone string) []id.Node
@@ -70,22 +71,23 @@ type routeOptions struct {
 	Proxy     proxy.Options
 }
 
-// routes pass requests on to the other programs of the association, in whichever home they run.
-type routes struct {
+// Router pass requests on to the other programs of the association, in whichever home they run.
+type Router struct {
 	*proxy.Proxy
-	o      routeOptions
+	o      Options
 	others atomic.Int64 // connections for other nodes
 }
 
-func newRoutes(o routeOptions) *routes {
-	x := &routes{o: o}
+// New returns a Router without routes.
+func New(o Options) *Router {
+	x := &Router{o: o}
 	o.Proxy.Dial, o.Proxy.Zone = x.dial, o.Zone
 	x.Proxy = proxy.New(o.Proxy)
 	return x
 }
 
 // dial connects to a program, wherever it is.
-func (x *routes) dial(ctx context.Context, r *route.Route, b route.Backend) (net.Conn, error) {
+func (x *Router) dial(ctx context.Context, r *route.Route, b route.Backend) (net.Conn, error) {
 	var first error
 	if own := b.Zone == x.o.Zone(); own || b.Zone == "" {
 		c, err := x.direct(ctx, b)
@@ -109,7 +111,7 @@ func (x *routes) dial(ctx context.Context, r *route.Route, b route.Backend) (net
 }
 
 // direct connects to a program from this machine.
-func (x *routes) direct(ctx context.Context, b route.Backend) (net.Conn, error) {
+func (x *Router) direct(ctx context.Context, b route.Backend) (net.Conn, error) {
 	_, host, port := b.Address()
 	d := net.Dialer{Timeout: programTimeout, ControlContext: func(
 		_ context.Context, _, address string, _ syscall.RawConn,
@@ -127,7 +129,7 @@ func (x *routes) direct(ctx context.Context, b route.Backend) (net.Conn, error) 
 }
 
 // mayDial tells why a connection may not be made, whatever name has led to the address.
-func (x *routes) mayDial(host, address string) error {
+func (x *Router) mayDial(host, address string) error {
 	to, err := netip.ParseAddrPort(address)
 	if err != nil {
 		return err
@@ -158,7 +160,7 @@ func isMachine(ip netip.Addr) bool {
 }
 
 // through has another node connect to a program. ctx is for the dialling alone.
-func (x *routes) through(ctx context.Context, n id.Node, host string, b route.Backend) (net.Conn, error) {
+func (x *Router) through(ctx context.Context, n id.Node, host string, b route.Backend) (net.Conn, error) {
 	request, err := json.Marshal(programRequest{programVersion, host, b.URL})
 	if err != nil {
 		return nil, err
@@ -215,8 +217,8 @@ func (c *joined) Close() error {
 	return c.Conn.Close()
 }
 
-// streams serve the connections of other nodes.
-func (x *routes) streams() map[string]transport.StreamHandler {
+// Streams serve the connections of other nodes.
+func (x *Router) Streams() map[string]transport.StreamHandler {
 	return map[string]transport.StreamHandler{
 		methodProgram: func(ctx context.Context, _ id.Node, raw []byte, body io.Reader) ([]byte, io.ReadCloser, error) {
 			b, err := x.wanted(raw)
@@ -258,7 +260,7 @@ type program struct {
 func (p program) Close() error { return p.close() }
 
 // wanted is the program that another node asks for: one of a route, which this node reaches by itself.
-func (x *routes) wanted(raw []byte) (b route.Backend, err error) {
+func (x *Router) wanted(raw []byte) (b route.Backend, err error) {
 	var want programRequest
 	if err := json.Unmarshal(raw, &want); err != nil || want.Version != programVersion {
 		return b, fmt.Errorf("%w: version %d of the request, this node speaks %d", errNoProgram, want.Version, programVersion)

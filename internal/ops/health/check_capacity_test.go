@@ -1,12 +1,9 @@
-package node
+package health
 
 import (
 	"strings"
 	"testing"
 
-	"grange/internal/ops/health"
-
-	"grange/internal/admin"
 	"grange/internal/cluster/layout"
 	"grange/internal/lib/id"
 )
@@ -24,7 +21,7 @@ func TestWhatACapacityCannotMeanIsDoubted(t *testing.T) {
 		"much more than there is":   {1000 * gib, 100 * gib, "hold only 100 GiB"},
 		"as the box of it promises": {105 * gib, 100 * gib, ""},
 	} {
-		if got := capacityDoubt(c.given, c.disks); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+		if got := CapacityDoubt(c.given, c.disks); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
@@ -34,18 +31,20 @@ func TestALayoutTellsWhatItCannotUseAndWhy(t *testing.T) {
 	const gib = 1 << 30
 	node := func(letter, zone string, capacity int64, partitions int) layout.NodeUse {
 		n, err := id.ParseNode(strings.Repeat(letter, 32))
-		must(t, err)
+		if err != nil {
+			t.Fatal(err)
+		}
 		return layout.NodeUse{
 			Node: layout.Node{ID: n, Role: layout.Role{Zone: zone, Capacity: capacity}}, Partitions: partitions,
 		}
 	}
-	of := func(usable int64, nodes ...layout.NodeUse) admin.Layout {
-		return admin.Layout{Copies: 3, Partitions: 256, PartitionBytes: usable / 256, Usable: usable, Nodes: nodes}
+	of := func(usable int64, nodes ...layout.NodeUse) Layout {
+		return Layout{Copies: 3, Partitions: 256, PartitionBytes: usable / 256, Usable: usable, Nodes: nodes}
 	}
 	for name, c := range map[string]struct {
-		l     admin.Layout
+		l     Layout
 		want  []string
-		state admin.State
+		state State
 	}{
 		"alike": {
 			of(100*gib, node("a", "x", 100*gib, 256), node("b", "y", 100*gib, 256), node("c", "z", 110*gib, 256)),
@@ -54,23 +53,23 @@ func TestALayoutTellsWhatItCannotUseAndWhy(t *testing.T) {
 		"one zone is small": {
 			of(100*gib, node("a", "x", 100*gib, 256), node("b", "y", 1000*gib, 256), node("c", "z", 1000*gib, 256)),
 			[]string{"only 300 GiB of the 2.1 TiB", "zone x offers only 100 GiB"},
-			admin.Healthy,
+			Healthy,
 		},
 		"10 MB for 10 GB": {
 			of(10<<20, node("a", "x", 10<<20, 256), node("b", "y", 10*gib, 256), node("c", "z", 10*gib, 256)),
 			[]string{"mistyped"},
-			admin.Degraded,
+			Degraded,
 		},
 		"a further node in a zone that has enough": {
 			of(100*gib, node("a", "x", 100*gib, 256), node("b", "y", 100*gib, 256), node("c", "z", 100*gib, 256),
 				node("d", "z", 50*gib, 0)),
 			[]string{"node dddddddd (zone z) holds nothing, since the other zones are the limit"},
-			admin.Healthy,
+			Healthy,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got string
-			for _, f := range health.CheckLayout(c.l) {
+			for _, f := range CheckLayout(c.l) {
 				got += f.String()
 				if f.State != c.state {
 					t.Errorf("got state %s, want %s", f.State, c.state)
