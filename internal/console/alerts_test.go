@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/console/shell"
 	"grange/internal/ops/alert"
 	"grange/internal/store/db"
 	"grange/internal/store/storetest"
@@ -18,7 +19,7 @@ import (
 // newAlerts keeps targets and sends tests. It is not run, so it needs no cluster.
 func newAlerts(parts *storetest.Parts) *alert.Alerts {
 	return alert.New(alert.Options{
-		Catalog: parts.Catalog, Language: Language, Now: time.Now,
+		Catalog: parts.Catalog, Language: shell.PhraseLanguage, Now: time.Now,
 		Report: func(context.Context) alert.Report { return alert.Report{} },
 	})
 }

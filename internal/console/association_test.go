@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"testing"
 
+	"grange/internal/console/shell"
 	"grange/internal/identity/people"
 )
 
@@ -44,9 +45,9 @@ func TestWhoLeavesIsLetInAgainUntilTheEnd(t *testing.T) {
 }
 
 func TestSizesAreWrittenAsPeopleDo(t *testing.T) {
-	all := readLanguages(readAssets(), "")
+	all := shell.LoadLanguages("")
 	for code, want := range map[string]string{"en": "1.2\u00a0MB", "fr": "1,2\u00a0Mo"} {
-		if got := all.find(code).size(1_234_567); got != want {
+		if got := all.Find(code).Size(1_234_567); got != want {
 			t.Errorf("%s: %q, want %q", code, got, want)
 		}
 	}

@@ -21,6 +21,7 @@ import (
 
 	"grange/internal/association"
 	"grange/internal/cluster/catalog"
+	"grange/internal/console/shell"
 	"grange/internal/files"
 	"grange/internal/identity/auth"
 	"grange/internal/identity/password"
@@ -33,6 +34,17 @@ import (
 
 const adasPassword = "analytical engine"
 
+// Paths and limits of the applications, as a browser meets them.
+const (
+	leftBehindPath = "/groups/{group}/left/{person}"
+	resetPath      = "/account/security/reset"
+	securePath     = "/account/security/secure"
+	draftField     = "X-Grange-Draft-"
+	draftsAtATime  = 2
+	contentLasts   = 6 * time.Hour
+	recheckEvery   = 2 * time.Second
+)
+
 // world is an association with pages, whose clock the test moves: ada looks after it, and bob is a member.
 type world struct {
 	*testing.T
@@ -43,6 +55,7 @@ type world struct {
 	programs map[string]*programs.Route
 	api      http.Handler // the admin API
 	parts    *storetest.Parts
+	options  Options
 	pages    *Server
 	txt      map[string][]string // records in DNS
 	passed   atomic.Int64
@@ -52,7 +65,7 @@ func (w *world) now() time.Time { return time.Now().Add(time.Duration(w.passed.L
 
 func (w *world) pass(d time.Duration) { w.passed.Add(int64(d)) }
 
-var operator = people.Actor{Name: "test"}
+var testActor = people.Actor{Name: "test"}
 
 func newWorld(t *testing.T) *world {
 	w := &world{T: t, programs: map[string]*programs.Route{}, txt: map[string][]string{}}
@@ -71,17 +84,17 @@ func newWorld(t *testing.T) *world {
 		Store: parts.Store, Catalog: parts.Catalog, Passwords: hasher, Now: w.now,
 	})
 	var err error
-	w.ada, w.code, err = w.people.Create(t.Context(), operator, people.NewPerson{Name: "ada", Password: adasPassword})
+	w.ada, w.code, err = w.people.Create(t.Context(), testActor, people.NewPerson{Name: "ada", Password: adasPassword})
 	w.must(err)
-	w.bob, _, err = w.people.Create(t.Context(), operator, people.NewPerson{Name: "bob", Password: adasPassword})
+	w.bob, _, err = w.people.Create(t.Context(), testActor, people.NewPerson{Name: "bob", Password: adasPassword})
 	w.must(err)
-	w.must(w.people.MakeAdministrator(t.Context(), operator, w.ada.ID))
+	w.must(w.people.MakeAdministrator(t.Context(), testActor, w.ada.ID))
 	w.site = httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 		w.pages.ServeHTTP(out, r)
 	}))
 	t.Cleanup(w.site.Close)
 	w.api = newAdminAPI(parts, w.people)
-	w.pages, err = New(Options{
+	w.options = Options{
 		Admin: w.api,
 		Affairs: association.New(association.Options{
 			Store: parts.Store, Catalog: parts.Catalog, People: w.people, Name: "The Barn", Now: w.now,
@@ -104,10 +117,17 @@ func newWorld(t *testing.T) *world {
 		},
 		People: w.people, Association: "The Barn", URL: w.site.URL, Now: w.now,
 		Browsers: &auth.Browsers{People: w.people, Trusted: func(netip.Addr) bool { return false }},
-		Programs: map[people.Purpose][]Setting{people.ForMail: {{FieldUser, "{name}"}}},
-	})
-	w.must(err)
+		Programs: map[people.Purpose][]shell.ClientSetting{people.ForMail: {{Field: FieldUser, Value: "{name}"}}},
+	}
+	w.restart()
 	return w
+}
+
+// restart makes the console anew from w.options.
+func (w *world) restart() {
+	var err error
+	w.pages, err = New(w.options)
+	w.must(err)
 }
 
 func (w *world) must(err error) {
@@ -316,16 +336,16 @@ func TestLinkLetsSomebodyInAgain(t *testing.T) {
 func TestChangesOfTheLoginTakeAFreshOne(t *testing.T) {
 	w := newWorld(t)
 	b := w.browser().logIn("ada")
-	w.pass(freshFor + time.Minute)
-	for _, r := range routes {
-		if !r.fresh {
+	w.pass(shell.FreshLoginAge + time.Minute)
+	for _, r := range w.pages.Routes() {
+		if !r.FreshLogin {
 			continue
 		}
 		path := strings.NewReplacer("{person}", w.bob.ID, "{program}", "x", "{group}", people.Administrators).
-			Replace(operatorPaths.Replace(r.path))
-		got := b.ask(r.method, path+"?do="+r.do, "")
+			Replace(operatorPaths.Replace(r.Path))
+		got := b.ask(r.Method, path+"?do="+r.Form, "")
 		if !strings.HasPrefix(got.path, "/login?again=1&next="+url.QueryEscape(path)) {
-			t.Errorf("%s: led to %s", r.name(), got.path)
+			t.Errorf("%s: led to %s", r.Name(), got.path)
 		}
 	}
 	b.want("a new password, which asks for the present one",

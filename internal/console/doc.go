@@ -1,24 +1,18 @@
-// Package console is the pages by which members use and look after their association: they join, log in, see to their
-// passwords and groups, and administrators to people.
+// Package console is the web interface by which members use and manage their association. It only assembles: package
+// shell serves requests, and each application has a package with its routes, handlers and templates.
 //
-// # How a page is made
+//	account      login, joining, recovery, credentials, devices, data export
+//	directory    people, groups, invitations, OIDC clients, the association's rules
+//	auditlog     the audit log
+//	files        the file browser, share links, S3 access keys
+//	sites        static web sites
+//	webmail      mail
+//	calendar     calendars and contacts
+//	association  register, circles, books, votes, assemblies
+//	operator     cluster, buckets, host routes, DNS, the mail server, alerts
 //
-// Pages are rendered here and work without JavaScript; small modules of our own make some of them quicker. What is seen
-// comes from four places, each of which can be changed without the others:
+// Applications do not import each other. What several of them use is in shell or below it. What one needs of another,
+// such as contacts for the webmail, is a function in its Options, which New fills in.
 //
-//   - routes.go lists every page and form with the permission that it takes. A form is sent to the address of its
-//     page; "do" in the query tells apart several forms of one page. A form that is refused shows its page again, with
-//     the reason and what was typed.
-//   - pages/*.html are the pages, as templates of html/template: they cannot forget to escape, take no tool and leave
-//     no generated files. (Packages that this program links anyway bring html/template along, so it costs nothing.)
-//   - All words are in the catalogs of package i18n (docs/develop/translations.md).
-//   - assets/console.css has the look: its first lines list the colours, sizes and components that pages are made of.
-//
-// To see them while working on them: go run ./test/console -listen 127.0.0.1:8080
-//
-// # What a browser may do
-//
-// Nothing is loaded from elsewhere, and nothing runs that is not in assets: see securityHeaders. Forms of other sites
-// are refused (forgery.go), besides that their cookies are not sent. What members have uploaded comes from another
-// origin (contents.go).
+// To see the pages while working on them: go run ./test/console -listen 127.0.0.1:8080
 package console

@@ -81,18 +81,18 @@ func TestWhoGuessesAddressesFindsNothing(t *testing.T) {
 	w := newWorld(t)
 	bob, ada := w.bobWithFiles("diary.txt"), w.browser().logIn("ada")
 	ada.want("a site", ada.post("/sites", "owner", w.ada.Account.String(), "name", "adas"), 200, "/sites/adas", "Versions")
-	for _, r := range thingsRoutes {
-		if !strings.Contains(r.path, "{") {
+	for _, r := range w.pages.Routes() {
+		if !regexp.MustCompile(`^/(files|sites|s)/\{`).MatchString(r.Path) {
 			continue
 		}
 		for _, try := range []struct {
 			who    *browser
 			bucket string
 		}{{ada, "bobs"}, {bob, "adas"}, {bob, "_people"}, {ada, "_people"}, {bob, "nobodys"}} {
-			path := strings.NewReplacer("{bucket}", try.bucket, "{code}", "1-guess").Replace(r.path)
-			got := try.who.ask(r.method, path+"?path=diary.txt&do="+r.do, "")
-			if got.status != 404 && (got.status != 403 || r.do != "freeze") {
-				t.Errorf("%s of %s: status %d, want 404", r.name(), try.bucket, got.status)
+			path := strings.NewReplacer("{bucket}", try.bucket, "{code}", "1-guess").Replace(r.Path)
+			got := try.who.ask(r.Method, path+"?path=diary.txt&do="+r.Form, "")
+			if got.status != 404 && (got.status != 403 || r.Form != "freeze") {
+				t.Errorf("%s of %s: status %d, want 404", r.Name(), try.bucket, got.status)
 			}
 		}
 	}

@@ -43,7 +43,7 @@ func (w *issuers) passkey() func() bool {
 	attested := slices.Concat(authenticatorData(protocol.FlagAttestedCredentialData), make([]byte, 16),
 		[]byte{0, byte(len(keyID))}, []byte(keyID), publicKey)
 	attestation := map[string]any{"fmt": "none", "attStmt": map[string]any{}, "authData": attested}
-	_, err = w.people.AddPasskey(w.Context(), w.sessions["bob"], operator, origin, "phone", answer(q, map[string]bytes{
+	_, err = w.people.AddPasskey(w.Context(), w.sessions["bob"], testActor, origin, "phone", answer(q, map[string]bytes{
 		"clientDataJSON":    clientData("webauthn.create", q.Options.(*protocol.CredentialCreation).Response.Challenge),
 		"attestationObject": must(webauthncbor.Marshal(attestation)),
 	}))

@@ -19,6 +19,7 @@ import (
 
 	"grange/internal/calendar"
 	"grange/internal/cluster/catalog"
+	"grange/internal/console/shell"
 	"grange/internal/files"
 	"grange/internal/identity/oidc"
 	"grange/internal/identity/people"
@@ -52,11 +53,11 @@ func newIssuers(t *testing.T) *issuers {
 	})
 	var err error
 	w.provider, err = oidc.New(oidc.Options{
-		People: w.people, Store: w.parts.Store, Catalog: w.parts.Catalog, Browsers: w.pages.o.Browsers, Issuer: w.site.URL,
+		People: w.people, Store: w.parts.Store, Catalog: w.parts.Catalog, Browsers: w.options.Browsers, Issuer: w.site.URL,
 	})
 	w.must(err)
 	w.cleo = w.post.Person("cleo")
-	w.must(w.people.MakeAdministrator(t.Context(), operator, w.cleo.ID))
+	w.must(w.people.MakeAdministrator(t.Context(), testActor, w.cleo.ID))
 	w.board = w.post.Group("board", w.bob)
 	w.post.Address("board@example.org", mta.Owner{Group: w.board.ID})
 	w.post.Address("bob@example.org", mta.Owner{Person: w.bob.ID})
@@ -102,7 +103,7 @@ func (w *issuers) resetAddress() func() bool {
 		w.must(err)
 		for _, g := range after {
 			if !slices.ContainsFunc(before, func(old people.Grant) bool { return old.ID == g.ID }) {
-				w.must(g.Revoke(w.Context(), operator))
+				w.must(g.Revoke(w.Context(), testActor))
 			}
 		}
 		confirm() // or the next link would have to wait for an hour
@@ -129,8 +130,8 @@ func (w *issuers) shareLink(bucket string, owner *people.Group) func() bool {
 		account = owner.Account
 	}
 	bob := w.sessions["bob"].Person
-	w.must(w.pages.o.Files.Create(w.Context(), bob, account, bucket))
-	tree, err := w.pages.o.Files.Open(w.Context(), bob, bucket, files.Request{})
+	w.must(w.options.Files.Create(w.Context(), bob, account, bucket))
+	tree, err := w.options.Files.Open(w.Context(), bob, bucket, files.Request{})
 	w.must(err)
 	defer tree.Close()
 	l, err := tree.Share(w.Context(), files.NewLink{Lasts: time.Hour})
@@ -197,7 +198,7 @@ func (w *issuers) addressForward(by people.Actor, address string, o mta.Owner) f
 
 func (w *issuers) loginToken() func() bool {
 	const callback = "https://wiki.test/callback"
-	client, secret, err := w.people.CreateClient(w.Context(), operator,
+	client, secret, err := w.people.CreateClient(w.Context(), testActor,
 		people.ClientSettings{Name: "wiki", RedirectURIs: []string{callback}, Groups: []string{w.board.ID}}, false)
 	w.must(err)
 	ask := func(method, path string, form url.Values, header ...string) *httptest.ResponseRecorder {
@@ -252,7 +253,7 @@ var standingGrants = map[string]struct {
 		return w.recoveryLink(actorOf(w.cleo), w.ada)
 	}},
 	"link for her": {people.GrantRecoveryLink, []string{needsSession, needsSameLogin}, func(w *issuers) func() bool {
-		return w.recoveryLink(operator, w.bob)
+		return w.recoveryLink(testActor, w.bob)
 	}},
 	"own access key": {people.GrantAccessKey, nil, func(w *issuers) func() bool { return w.accessKey("bob") }},
 	"access key of a group": {people.GrantAccessKey, []string{needsManager}, func(w *issuers) func() bool {
@@ -277,7 +278,7 @@ var standingGrants = map[string]struct {
 		return w.mailFilter("board@example.org", true)
 	}},
 	"forward of her own address": {people.GrantForward, nil, func(w *issuers) func() bool {
-		return w.addressForward(operator, "robert@example.org", mta.Owner{Person: w.bob.ID})
+		return w.addressForward(testActor, "robert@example.org", mta.Owner{Person: w.bob.ID})
 	}},
 	"forward of the association": {people.GrantForward, []string{needsAdministrator}, func(w *issuers) func() bool {
 		return w.addressForward(actorOf(w.cleo), "treasurer@example.org", mta.Owner{})
@@ -286,7 +287,7 @@ var standingGrants = map[string]struct {
 	"passkey":       {people.GrantPasskey, nil, (*issuers).passkey},
 	"reset address": {people.GrantResetAddress, []string{needsSession, needsSameLogin}, (*issuers).resetAddress},
 	"app password": {people.GrantAppPassword, nil, func(w *issuers) func() bool {
-		_, text, err := w.people.CreateAppPassword(w.Context(), w.sessions["bob"], operator, "phone", people.ForMail)
+		_, text, err := w.people.CreateAppPassword(w.Context(), w.sessions["bob"], testActor, "phone", people.ForMail)
 		w.must(err)
 		return func() bool {
 			_, err := w.people.LogInProgram(w.Context(), mailboxtest.Attempt("bob", text), people.ForMail)
@@ -296,7 +297,7 @@ var standingGrants = map[string]struct {
 	"SSH key": {people.GrantSSHKey, nil, func(w *issuers) func() bool {
 		key, err := ssh.NewPublicKey(ed25519.NewKeyFromSeed(make([]byte, 32)).Public())
 		w.must(err)
-		w.must(w.people.AddSSHKey(w.Context(), operator, w.bob.ID, string(ssh.MarshalAuthorizedKey(key))))
+		w.must(w.people.AddSSHKey(w.Context(), testActor, w.bob.ID, string(ssh.MarshalAuthorizedKey(key))))
 		return func() bool {
 			_, err := w.people.ProgramWithKey(w.Context(), "bob", key)
 			return err == nil
@@ -310,21 +311,21 @@ var rightLosses = map[string]struct {
 	apply func(w *issuers, p *people.Person)
 }{
 	"suspension": {nil, func(w *issuers, p *people.Person) {
-		_, err := w.people.SetState(w.Context(), operator, p.ID, people.Suspended)
+		_, err := w.people.SetState(w.Context(), testActor, p.ID, people.Suspended)
 		w.must(err)
 	}},
 	"closing": {nil, func(w *issuers, p *people.Person) {
-		_, err := w.people.SetState(w.Context(), operator, p.ID, people.Leaving)
+		_, err := w.people.SetState(w.Context(), testActor, p.ID, people.Leaving)
 		w.must(err)
 	}},
 	"demotion": {[]string{needsAdministrator}, func(w *issuers, p *people.Person) {
-		w.must(w.people.Leave(w.Context(), operator, p.ID, people.Administrators))
+		w.must(w.people.Leave(w.Context(), testActor, p.ID, people.Administrators))
 	}},
 	"end of managing": {[]string{needsManager}, func(w *issuers, p *people.Person) {
-		w.must(w.people.Join(w.Context(), operator, p.ID, w.board.ID, false))
+		w.must(w.people.Join(w.Context(), testActor, p.ID, w.board.ID, false))
 	}},
 	"removal from the group": {[]string{needsManager, needsMembership}, func(w *issuers, p *people.Person) {
-		w.must(w.people.Leave(w.Context(), operator, p.ID, w.board.ID))
+		w.must(w.people.Leave(w.Context(), testActor, p.ID, w.board.ID))
 	}},
 	"new password": {[]string{needsSession}, func(w *issuers, p *people.Person) {
 		_, err := w.people.ChangePassword(w.Context(), w.sessions[p.Name], mailboxtest.Attempt("", adasPassword),
@@ -332,13 +333,13 @@ var rightLosses = map[string]struct {
 		w.must(err)
 	}},
 	"logout everywhere": {[]string{needsSession}, func(w *issuers, p *people.Person) {
-		w.must(w.people.EndSessions(w.Context(), operator, p.ID))
+		w.must(w.people.EndSessions(w.Context(), testActor, p.ID))
 	}},
 	"second factor": {[]string{needsSameLogin}, func(w *issuers, p *people.Person) {
 		const secret = "GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ"
 		code, err := totp.GenerateCode(secret, w.now())
 		w.must(err)
-		_, err = w.people.SetTOTP(w.Context(), operator, p.ID, secret, code)
+		_, err = w.people.SetTOTP(w.Context(), testActor, p.ID, secret, code)
 		w.must(err)
 	}},
 	"secure my account": {nil, func(w *issuers, p *people.Person) {
@@ -415,7 +416,7 @@ func TestTheTableHasEveryKindOfGrant(t *testing.T) {
 func TestAManagerSeesAndEndsWhatAnotherLeavesInTheGroupOnly(t *testing.T) {
 	w := newIssuers(t)
 	dan := w.post.Person("dan")
-	w.must(w.people.Join(t.Context(), operator, dan.ID, w.board.ID, true))
+	w.must(w.people.Join(t.Context(), testActor, dan.ID, w.board.ID, true))
 	rule, groupKey, ownKey := w.mailFilter("board@example.org", false), w.accessKey("board"), w.accessKey("bob")
 	b, group := w.browser().logIn("dan"), "/groups/"+w.board.ID
 	left := group + "/left/" + w.bob.ID
@@ -423,12 +424,12 @@ func TestAManagerSeesAndEndsWhatAnotherLeavesInTheGroupOnly(t *testing.T) {
 	b.want("taking out", page, 200, left, "board → witness@example.org")
 	forward := regexp.MustCompile(`value="(\w+)">Take over`).FindStringSubmatch(page.text)[1]
 	b.want("taking the rule over", b.post(left+"?do=adopt", "grant", forward), 200, left, "Access key")
-	_, err := w.people.SetState(t.Context(), operator, w.bob.ID, people.Suspended) // his own key lapses too
+	_, err := w.people.SetState(t.Context(), testActor, w.bob.ID, people.Suspended) // his own key lapses too
 	w.must(err)
 	b.want("revoking the rest", b.post(left+"?do=revoke", "grant", "lapsed"), 200, left, "There are none.")
-	_, err = w.people.SetState(t.Context(), operator, w.bob.ID, people.Active)
+	_, err = w.people.SetState(t.Context(), testActor, w.bob.ID, people.Active)
 	w.must(err)
-	w.must(w.people.Join(t.Context(), operator, w.bob.ID, w.board.ID, true))
+	w.must(w.people.Join(t.Context(), testActor, w.bob.ID, w.board.ID, true))
 	if !rule() || groupKey() || !ownKey() {
 		t.Errorf("rule %v, key of the group %v, his own key %v; want true, false, true", rule(), groupKey(), ownKey())
 	}
@@ -453,7 +454,7 @@ func TestMailThatALapsedScriptWouldRedirectIsKept(t *testing.T) {
 	w := newIssuers(t)
 	works := w.mailFilter("bob@example.org", true)
 	for _, state := range []people.State{people.Suspended, people.Active} {
-		_, err := w.people.SetState(t.Context(), operator, w.bob.ID, state)
+		_, err := w.people.SetState(t.Context(), testActor, w.bob.ID, state)
 		w.must(err)
 		works()
 	}
@@ -482,7 +483,7 @@ func TestSecuringAnAccountKeepsWhatSheTicksAndItsTOTP(t *testing.T) {
 func TestGivingAdministratorRightsAndClosingTakeAFreshLogin(t *testing.T) {
 	w := newWorld(t)
 	ada := w.browser().logIn("ada")
-	w.pass(freshFor + time.Minute)
+	w.pass(shell.FreshLoginAge + time.Minute)
 	for path, fields := range map[string][]string{
 		"/groups/admins?do=add": {"name", "bob"}, "/invitations": {"days", "7", "group", people.Administrators},
 		"/people/" + w.bob.ID + "/close": nil, "/people/" + w.bob.ID + "?do=let-in": nil,

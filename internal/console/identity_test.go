@@ -36,7 +36,7 @@ func TestAContactAddressIsToldToProgramsOnceItIsConfirmed(t *testing.T) {
 
 func TestMembersAreAskedAboutTheRecoveryKeyAndToldOfItsUse(t *testing.T) {
 	w := newWorld(t)
-	paper, err := w.people.SetAssociationKey(t.Context(), operator)
+	paper, err := w.people.SetAssociationKey(t.Context(), testActor)
 	w.must(err)
 	ada, bob, link := w.browser().logIn("ada"), w.browser().logIn("bob"), "/people/"+w.bob.ID+"/link"
 	bob.want("any page", bob.get("/files"), 200, "/files", "Choose whether it may open yours.")

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"grange/internal/console/shell"
 	"grange/internal/identity/people"
 	"grange/internal/lib/i18n"
 	"grange/internal/lib/phrase"
@@ -57,12 +58,12 @@ func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
 	for prefix, values := range map[string][]string{
 		"phrase.refused.": constants(t, "../identity/people", "Code"),
 		"did.":            constants(t, "../identity/audit", "Action"),
-		"purpose.":        constants(t, "../identity/people", "Purpose"), "field.": constants(t, ".", "Field"),
+		"purpose.":        constants(t, "../identity/people", "Purpose"), "field.": constants(t, "shell", "SettingField"),
 		"role.": constants(t, "../mail/mailbox", "Role"), "rule.": constants(t, "../mail/mailbox/filter", "Field"),
 		"import.": constants(t, "../mail/mailbox/migrate", "State"),
 		"office.": constants(t, "../association", "Office"), "status.": constants(t, "../association", "Status"),
 		"statuses.":   constants(t, "../association", "Status"),
-		"booking.as.": constants(t, ".", "bookingKind"), "export.": constants(t, "../association/books", "Format"),
+		"booking.as.": constants(t, "association", "bookingKind"), "export.": constants(t, "../association/books", "Format"),
 		"assembly.is.":         constants(t, "../association/vote", "Stage"),
 		"grant.":               constants(t, "../identity/people", "GrantKind"),
 		"phrase.site.refused.": constants(t, "../web/site", "Code"),
@@ -83,13 +84,14 @@ func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
 		wanted[key] = true
 	}
 	code := sources(t)
-	for _, m := range regexp.MustCompile(`\bt "([^"]+)"|(?:sentence|say)\("([^"]+)"[,)]`).FindAllStringSubmatch(code, -1) {
+	use := regexp.MustCompile(`\bt "([^"]+)"|(?:Refusal|[sS]ay)\("([^"]+)"[,)]`)
+	for _, m := range use.FindAllStringSubmatch(code, -1) {
 		wanted[m[1]+m[2]] = true
 	}
 	for _, m := range regexp.MustCompile(`\{\{define "([a-z-]+)"\}\}<(?:h1|section)`).FindAllStringSubmatch(code, -1) {
 		wanted[m[1]+".title"] = true
 	}
-	for _, m := range regexp.MustCompile(`\.done\("([^"]+)"`).FindAllStringSubmatch(code, -1) {
+	for _, m := range regexp.MustCompile(`\.Done\("([^"]+)"`).FindAllStringSubmatch(code, -1) {
 		wanted["done."+m[1]] = true
 	}
 	wanted["language"] = true
@@ -107,11 +109,11 @@ func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
 	}
 }
 
-// sources are the code and the templates of the package.
+// sources are the code and the templates of the shell and the applications.
 func sources(t *testing.T) string {
 	t.Helper()
 	var all strings.Builder
-	for _, pattern := range []string{"*.go", "pages/*.html"} {
+	for _, pattern := range []string{"*/*.go", "*/*/*.go", "*/pages/*.html"} {
 		files, err := filepath.Glob(pattern)
 		if err != nil {
 			t.Fatal(err)
@@ -130,7 +132,7 @@ func sources(t *testing.T) string {
 }
 
 func TestBrowsersAreCalledAsPeopleCallThem(t *testing.T) {
-	l := readLanguages(readAssets(), "").find("en")
+	l := shell.LoadLanguages("").Find("en")
 	for agent, want := range map[string]string{
 		"Mozilla/5.0 (X11; Linux x86_64; rv:146.0) Gecko/20100101 Firefox/146.0": "Firefox on Linux",
 		"Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/143.0.0.0 Safari/537.36 " +
@@ -139,7 +141,7 @@ func TestBrowsersAreCalledAsPeopleCallThem(t *testing.T) {
 			"Mobile/15E148 Safari/604.1": "Safari on iPhone",
 		"curl/8": "unknown on unknown",
 	} {
-		if got := l.device(agent); got != want {
+		if got := l.Device(agent); got != want {
 			t.Errorf("%s: %q, want %q", agent, got, want)
 		}
 	}

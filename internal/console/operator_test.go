@@ -14,6 +14,8 @@ import (
 	"grange/internal/admin"
 	"grange/internal/admin/adminclient"
 	"grange/internal/admin/adminserver"
+	"grange/internal/console/operator"
+	"grange/internal/console/shell"
 	"grange/internal/dns/dnszone"
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
@@ -65,7 +67,7 @@ func operatorTexts(t *testing.T, texts map[string]string) (keys []string) {
 		"program": constants(t, "../admin", "ProgramState"),
 		"setting": settings, "about": settings, "span": spans, "ago": spans,
 		"part": of("ServiceName"), "part-state": append(of("State"), string(admin.Off)),
-		"step": constants(t, ".", "procedureStep"), "disk": constants(t, "../cluster/block/disk", "State")[1:],
+		"step": constants(t, "operator", "procedureStep"), "disk": constants(t, "../cluster/block/disk", "State")[1:],
 		"public.port": constants(t, "../cluster/reach", "PortState"),
 		"public.node": constants(t, "../cluster/reach", "NodeState")[1:],
 	} {
@@ -82,6 +84,10 @@ func operatorTexts(t *testing.T, texts map[string]string) (keys []string) {
 	return keys
 }
 
+func (w *world) operatorRoutes() []*shell.Route {
+	return operator.New(operator.Options{Admin: w.api}).Application().Routes
+}
+
 var operatorPaths = strings.NewReplacer(
 	"{node}", "0123", "{bucket}", "letters", "{setting}", "policy", "{host}", "chat.localhost", "{channel}", "mail",
 	"{zone}", "example.org",
@@ -91,9 +97,9 @@ func TestAMemberGetsNoPageForOperators(t *testing.T) {
 	w := newWorld(t)
 	ada, bob := w.browser().logIn("ada"), w.browser().logIn("bob")
 	ada.want("a bucket of his", ada.post("/buckets", "name", "letters", "account", "bob"), 200, "/buckets/letters", "bob")
-	for _, r := range operatorRoutes {
-		if got := bob.ask(r.method, operatorPaths.Replace(r.path)+"?do="+r.do, ""); got.status != http.StatusForbidden {
-			t.Errorf("%s: status %d, want 403", r.name(), got.status)
+	for _, r := range w.operatorRoutes() {
+		if got := bob.ask(r.Method, operatorPaths.Replace(r.Path)+"?do="+r.Form, ""); got.status != http.StatusForbidden {
+			t.Errorf("%s: status %d, want 403", r.Name(), got.status)
 		}
 	}
 	for b, want := range map[*browser]bool{ada: true, bob: false} {
@@ -106,20 +112,20 @@ func TestAMemberGetsNoPageForOperators(t *testing.T) {
 func TestHandingOutPowerTakesAFreshLogin(t *testing.T) {
 	w := newWorld(t)
 	b := w.browser().logIn("ada")
-	w.pass(freshFor + time.Minute)
-	for _, r := range operatorRoutes {
-		if r.method == http.MethodPost && (slices.Contains([]string{"invite", "accept", "apply", "block"}, r.do) ||
-			strings.HasSuffix(r.path, "{setting}") || strings.HasPrefix(r.path, "/routes") ||
-			strings.HasPrefix(r.path, "/dns")) {
-			if got := b.post(operatorPaths.Replace(r.path) + "?do=" + r.do); !strings.HasPrefix(got.path, "/login?again") {
-				t.Errorf("%s: led to %s, want the login", r.name(), got.path)
+	w.pass(shell.FreshLoginAge + time.Minute)
+	for _, r := range w.operatorRoutes() {
+		if r.Method == http.MethodPost && (slices.Contains([]string{"invite", "accept", "apply", "block"}, r.Form) ||
+			strings.HasSuffix(r.Path, "{setting}") || strings.HasPrefix(r.Path, "/routes") ||
+			strings.HasPrefix(r.Path, "/dns")) {
+			if got := b.post(operatorPaths.Replace(r.Path) + "?do=" + r.Form); !strings.HasPrefix(got.path, "/login?again") {
+				t.Errorf("%s: led to %s, want the login", r.Name(), got.path)
 			}
 		}
 	}
 }
 
 func (w *world) commandLine() *adminclient.Client {
-	return adminclient.As(w.api, access.Administrator, operator)
+	return adminclient.As(w.api, access.Administrator, testActor)
 }
 
 func TestABucketIsMadeLimitedAndDeletedInHerName(t *testing.T) {

@@ -16,7 +16,7 @@ func TestStrangersAskAndSomebodyAnswers(t *testing.T) {
 	}
 	stranger.want("without the rule", stranger.get("/join"), 200, "/join", "for an invitation")
 	stranger.want("a request without the rule", ask("Émile", "emile@example.org"), 422, "/join", "need an invitation")
-	_, err := w.people.SetRules(t.Context(), operator, func(r *people.Rules) { r.Requests = true })
+	_, err := w.people.SetRules(t.Context(), testActor, func(r *people.Rules) { r.Requests = true })
 	w.must(err)
 	stranger.want("the form", stranger.get("/join"), 200, "/join", "A few words about you")
 	stranger.want("half an address", ask("Émile", "emile"), 422, "/join", `value="Émile"`)

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"errors"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -9,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"grange/internal/console/shell"
 	"grange/internal/identity/people"
 )
 
@@ -21,13 +21,13 @@ func TestFormsOfOtherSitesAreRefused(t *testing.T) {
 		"an older browser": {"Origin": {"https://evil.example"}}, "a page without an origin": {"Origin": {"null"}},
 	} {
 		b.header = header
-		for _, r := range routes {
-			if r.method != http.MethodPost {
+		for _, r := range w.pages.Routes() {
+			if r.Method != http.MethodPost {
 				continue
 			}
-			path := strings.NewReplacer("{person}", w.bob.ID, "{group}", people.Administrators, "{code}", "x").Replace(r.path)
-			if got := b.post(path + "?do=" + r.do); got.status != http.StatusForbidden {
-				t.Errorf("%s, %s: status %d, want 403", how, r.name(), got.status)
+			path := strings.NewReplacer("{person}", w.bob.ID, "{group}", people.Administrators, "{code}", "x").Replace(r.Path)
+			if got := b.post(path + "?do=" + r.Form); got.status != http.StatusForbidden {
+				t.Errorf("%s, %s: status %d, want 403", how, r.Name(), got.status)
 			}
 		}
 	}
@@ -37,11 +37,11 @@ func TestFormThatHidesItsOriginNeedsTheTokenOfItsSession(t *testing.T) {
 	w := newWorld(t)
 	b, other := w.browser().logIn("bob"), w.browser().logIn("bob")
 	token := func(b *browser) string {
-		return regexp.MustCompile(tokenField + `" value="(\w+)`).FindStringSubmatch(b.get("/account").text)[1]
+		return regexp.MustCompile(shell.TokenField + `" value="(\w+)`).FindStringSubmatch(b.get("/account").text)[1]
 	}
 	b.header.Del("Origin")
 	for given, status := range map[string]int{"": 403, token(other): 403, token(b): 200} {
-		b.want("token "+given, b.post("/account", "name", "bob", tokenField, given), status, "/account", "")
+		b.want("token "+given, b.post("/account", "name", "bob", shell.TokenField, given), status, "/account", "")
 	}
 }
 
@@ -53,17 +53,17 @@ func TestPagesTakeTheirPermission(t *testing.T) {
 		"/people", "/people/{person}", "/people/{person}/link", "/people/{person}/close", "/journal", "/groups/{group}",
 		"/programs", "/programs/new", "/programs/{program}", "/association", "/association/key", leftBehindPath,
 	}
-	for _, r := range routes {
-		if r.public {
+	for _, r := range w.pages.Routes() {
+		if r.Public {
 			continue
 		}
-		path := strings.NewReplacer("{person}", w.ada.ID, "{group}", people.Administrators).Replace(r.path)
-		if got := stranger.ask(r.method, path+"?do="+r.do, ""); !strings.HasPrefix(got.path, "/login?next=") {
-			t.Errorf("%s by a stranger: led to %s, want the login", r.name(), got.path)
+		path := strings.NewReplacer("{person}", w.ada.ID, "{group}", people.Administrators).Replace(r.Path)
+		if got := stranger.ask(r.Method, path+"?do="+r.Form, ""); !strings.HasPrefix(got.path, "/login?next=") {
+			t.Errorf("%s by a stranger: led to %s, want the login", r.Name(), got.path)
 		}
-		if slices.Contains(forAdministrators, r.path) || r.name() == "POST /groups" {
-			if got := bob.ask(r.method, path+"?do="+r.do, ""); got.status != http.StatusForbidden {
-				t.Errorf("%s by a member: status %d, want 403", r.name(), got.status)
+		if slices.Contains(forAdministrators, r.Path) || r.Name() == "POST /groups" {
+			if got := bob.ask(r.Method, path+"?do="+r.Form, ""); got.status != http.StatusForbidden {
+				t.Errorf("%s by a member: status %d, want 403", r.Name(), got.status)
 			}
 		}
 	}
@@ -78,9 +78,9 @@ func TestLoginLeadsToOurOwnPagesOnly(t *testing.T) {
 		"": false, "groups": false, "//evil.example": false, "///evil.example": false, `/\evil.example`: false,
 		`\\evil.example`: false, `/a\..\\evil.example`: false, "/\t/evil.example": false, "/\n/evil.example": false,
 		"/\r\nSet-Cookie: a=b": false, " //evil.example": false, "https://evil.example": false, "https:evil.example": false,
-		"javascript:alert(1)": false, "/é": false, "/\u2028": false, "/" + strings.Repeat("a", nextMax): false,
+		"javascript:alert(1)": false, "/é": false, "/\u2028": false, "/" + strings.Repeat("a", shell.MaxNextBytes): false,
 	} {
-		if got := nextPage(next) == next; got != ours {
+		if got := shell.NextPage(next) == next; got != ours {
 			t.Errorf("%q: taken %v, want %v", next, got, ours)
 		}
 	}
@@ -103,17 +103,19 @@ func TestOtherPagesAreAskedForByAPageInBetween(t *testing.T) {
 func TestFormsHaveALimit(t *testing.T) {
 	w := newWorld(t)
 	b := w.browser()
-	b.want("a long form", b.post("/login", "name", strings.Repeat("a", formMax)), 400, "/login", "Something in the form")
+	b.want("a long form", b.post("/login", "name", strings.Repeat("a", shell.MaxFormBytes)), 400, "/login",
+		"Something in the form")
 }
 
 // Every form stands on a page, which is shown again when the form is refused.
 func TestFormsStandOnPages(t *testing.T) {
-	for _, r := range routes {
-		if r.method == http.MethodPost && r.path != "/language" && pageOf(r) == nil {
-			t.Errorf("%s stands on no page", r.name())
+	w := newWorld(t)
+	for _, r := range w.pages.Routes() {
+		if r.Method == http.MethodPost && r.Path != "/language" && w.pages.PageOf(r) == nil {
+			t.Errorf("%s stands on no page", r.Name())
 		}
-		if r.public == (r.action != "") {
-			t.Errorf("%s: either it takes a permission, or it is for all", r.name())
+		if r.Public == (r.Action != "") {
+			t.Errorf("%s: either it takes a permission, or it is for all", r.Name())
 		}
 	}
 }
@@ -124,13 +126,16 @@ func TestFirstPageIsLight(t *testing.T) {
 	b := w.browser()
 	page := b.get("/login")
 	total := len(page.text)
-	for name, raw := range readAssets().content {
-		if strings.Contains(page.text, name) {
-			total += len(raw)
-			got := b.get(assetsPath + name)
-			if got.status != 200 || !strings.Contains(got.header.Get("Cache-Control"), "immutable") {
-				t.Errorf("%s: %d, %v", name, got.status, got.header)
-			}
+	loaded := regexp.MustCompile(`/assets/[\w.]+`).FindAllString(page.text, -1)
+	if len(loaded) == 0 {
+		t.Fatal("the login page loads nothing")
+	}
+	slices.Sort(loaded)
+	for _, path := range slices.Compact(loaded) {
+		got := b.exchange(http.MethodGet, path, "", "")
+		total += len(got.text)
+		if got.status != 200 || !strings.Contains(got.header.Get("Cache-Control"), "immutable") {
+			t.Errorf("%s: %d, %v", path, got.status, got.header)
 		}
 	}
 	if total > 30_000 {
@@ -149,14 +154,21 @@ func TestAddressOfThePagesIsChecked(t *testing.T) {
 // A form that is refused shows its page again. That must not be a way round the page's permission.
 func TestBusyConsoleShowsNoPageToStrangers(t *testing.T) {
 	w := newWorld(t)
-	for range w.pages.o.RequestsMax {
-		w.must(errors.Join(w.pages.budget.Share().Enter(), w.pages.uploads.Share().Enter()))
+	w.options.RequestsMax = 1
+	w.withWebmail()
+	ada, bob := w.browser().logIn("ada"), w.browser().logIn("bob")
+	for path, b := range map[string]*browser{"/account": ada, "/mail/write": bob} { // a form and an upload
+		end, admitted := b.beginForm(path)
+		t.Cleanup(end)
+		if !admitted {
+			t.Fatalf("%s took no place", path)
+		}
 	}
 	stranger := w.browser()
-	for _, r := range routes {
-		if r.method == http.MethodPost {
-			path := regexp.MustCompile(`\{\w+\}`).ReplaceAllString(r.path, w.bob.ID) + "?do=" + r.do
-			stranger.want(r.name(), stranger.post(path), 503, path, "This did not work")
+	for _, r := range w.pages.Routes() {
+		if r.Method == http.MethodPost {
+			path := regexp.MustCompile(`\{\w+\}`).ReplaceAllString(r.Path, w.bob.ID) + "?do=" + r.Form
+			stranger.want(r.Name(), stranger.post(path), 503, path, "This did not work")
 		}
 	}
 }

@@ -28,10 +28,11 @@ func (w *world) withWebmail() *mtatest.World {
 	post := mtatest.On(w.T, mailboxtest.On(w.T, w.parts), mtatest.NewInternet(w.T))
 	post.Address("ada@example.org", mta.Owner{Person: w.ada.ID})
 	post.Address("bob@example.org", mta.Owner{Person: w.bob.ID})
-	w.pages.o.Mail = &Mail{
+	w.options.Mail = &Mail{
 		Mailboxes: post.Mailboxes, MTA: post.MTA, Spool: post.Spool, MessageBytes: 1 << 20,
 		Importer: migrate.New(migrate.Options{Spool: post.Spool, Now: w.now}),
 	}
+	w.restart()
 	return post
 }
 
@@ -71,7 +72,7 @@ func TestTheAddressOfAnAttachmentEndsWithTheRightToReadIt(t *testing.T) {
 		owner mailbox.Owner
 		end   func()
 	}{
-		{mailbox.Owner{Group: g.ID}, func() { w.must(w.people.Leave(t.Context(), operator, w.bob.ID, g.ID)) }},
+		{mailbox.Owner{Group: g.ID}, func() { w.must(w.people.Leave(t.Context(), testActor, w.bob.ID, g.ID)) }},
 		{mailbox.Owner{Person: w.bob.ID}, func() { bob.post("/logout") }},
 	} {
 		post.Deliver(c.owner, "Content-Type: text/html\r\nContent-Disposition: attachment; filename=a.html\r\n\r\n<script>")

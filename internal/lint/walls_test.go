@@ -135,6 +135,8 @@ func wall(from, to string) string {
 		return "areas import only from the areas below them: move what both need down"
 	case modelOf(to) != "" && modelOf(to) != modelOf(from) && strings.HasPrefix(from, "cluster/index/"):
 		return "data models do not know each other, and the engine knows none: package index puts them together"
+	case strings.HasPrefix(from, "console/") && under(to, "console") && !under(to, "console/shell"):
+		return "the console's applications know the shell only: move it there, or let package console pass a function"
 	case below < 0 || home == dir || doors[home+" "+to] != "":
 		return ""
 	case below < above:
@@ -181,6 +183,7 @@ func TestWalls(t *testing.T) {
 		"s3/k2v cluster/index/item": true, "s3/k2v lib/id": true, "mail/mailbox store": true,
 		"cluster/replica raft/raftgroup": true, "cluster/index cluster/block": true,
 		"cluster/index cluster/index/item": true, "cluster/index/item cluster/index/engine": true,
+		"console console/webmail": true, "console/webmail console/shell/spaces": true,
 
 		"s3/k2v s3": false, "identity/auth s3": false, "s3 lib/kv": false, "s3 cluster/replica": false,
 		"s3 node/config": false, "mail/mailbox mail/imap": false, "mail/mailbox raft/raftgroup": false,
@@ -188,7 +191,8 @@ func TestWalls(t *testing.T) {
 		"cluster/index cluster/block/disk": false, "lib/kv raft/raftgroup": false, "lib/id lib/kv": false,
 		"cluster/repair cluster/membership": false, "cluster/index/item cluster/index/object": false,
 		"cluster/index/engine cluster/index/item": false, "identity/auth web/proxy": false,
-		"mail/mta calendar": false, "console admin/adminserver": false,
+		"mail/mta calendar": false, "console/webmail console/calendar": false, "console/shell console/files": false,
+		"console/files console": false, "console admin/adminserver": false,
 	}
 	for pair, may := range cases {
 		from, to, _ := strings.Cut(pair, " ")

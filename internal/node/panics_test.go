@@ -199,7 +199,7 @@ func TestNodeSurvivesAPanicInEachFrontendAndWorker(t *testing.T) {
 		{"s3", "s3/sts.", signedProbe("sts", "POST", "/", "Action=GetCallerIdentity&Version=2011-06-15")},
 		{"k2v", "s3/k2v.", signedProbe("k2v", "GET", "/first/a?sort_key=b", "")},
 		{"web", "web/static.", httpProbe("GET", "first.localhost", "/", "")},
-		{"console", "console.", httpProbe("POST", "localhost", "/login", "name=ada", "Content-Type", form)},
+		{"console", "console/shell.", httpProbe("POST", "localhost", "/login", "name=ada", "Content-Type", form)},
 		{"console", "identity/oidc.", httpProbe("GET", "localhost", "/oauth/keys", "")},
 		{"console", "mail/jmap.", httpProbe("GET", "localhost", "/.well-known/jmap", "", "Authorization", "Basic")},
 		{"console", "mail/autoconfig.", httpProbe("GET", "localhost", autoconfig, "")},

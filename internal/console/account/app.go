@@ -1,0 +1,55 @@
+// Package account is the console's application for a person's own account: login, joining, recovery, credentials,
+// devices and the export of her data.
+package account
+
+import (
+	"archive/zip"
+	"context"
+	"embed"
+
+	"grange/internal/console/shell"
+	"grange/internal/identity/auth"
+	"grange/internal/identity/people"
+	"grange/internal/mail/mta"
+)
+
+//go:embed pages/*.html
+var templates embed.FS
+
+// Options are the dependencies of the application.
+type Options struct {
+	// Hosts logs members in at upstreams that have no login of their own.
+	Hosts *auth.Hosts
+	// MTA sends links that confirm an address or reset a password; nil: there is no mail.
+	MTA     *mta.MTA
+	Devices Devices
+	// ExportRecords adds to a data export what needs no private key; nil: there is nothing.
+	ExportRecords func(context.Context, *people.Person, *zip.Writer) error
+	SealedExports []SealedExport
+}
+
+// App is the application with its dependencies. Make it with New.
+type App struct {
+	Options
+}
+
+// New returns the application. It starts nothing.
+func New(o Options) *App { return &App{Options: o} }
+
+// Application returns what the shell needs to serve the pages.
+func (a *App) Application() shell.Application {
+	return shell.Application{Routes: shell.Bind(routes, a.wrap), Templates: templates}
+}
+
+// request is what the handlers get.
+type request struct {
+	*shell.Request
+	app *App
+}
+
+type route = shell.AppRoute[*request]
+
+func (a *App) wrap(c *shell.Request) *request { return &request{Request: c, app: a} }
+
+// SealedExport adds to a data export what only the requester's own session can decrypt.
+type SealedExport func(*shell.Request, *zip.Writer) error

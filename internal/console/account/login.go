@@ -1,0 +1,193 @@
+package account
+
+import (
+	"encoding/base64"
+	"errors"
+	"net/url"
+
+	"grange/internal/console/shell"
+	"grange/internal/identity/auth"
+	"grange/internal/identity/people"
+	"grange/internal/lib/quorum"
+	"grange/internal/store/access"
+)
+
+// showStart leads to what somebody most likely wants.
+func showStart(c *request) error {
+	if c.Session == nil {
+		return c.Redirect("/login?next=%2Ffiles")
+	}
+	return c.Redirect("/files")
+}
+
+// setLanguage chooses the language for this browser, and for the person everywhere.
+func setLanguage(c *request) error {
+	chosen := c.Languages.Find(c.Field("language"))
+	if chosen == nil {
+		return shell.ErrForm
+	}
+	if p := c.Person(); p != nil && !quorum.IsStale(c.Ctx) && c.May(access.PeopleChangePerson, p.ID) {
+		_, err := c.People.Update(c.Ctx, c.Actor(), p.ID, people.PersonUpdate{Language: &chosen.Code})
+		if err != nil {
+			return err
+		}
+	}
+	c.RememberLanguage(chosen)
+	return c.Redirect(shell.NextPage(c.Field("next")))
+}
+
+// loginPage is what the login page shows.
+type loginPage struct {
+	Next string
+	// Again: somebody is logged in, and has to show that it is she.
+	Again *people.Person
+	// Name is who will likely log in; empty: nobody knows.
+	Name string
+}
+
+func (c *request) next() string {
+	if c.HTTP.PostForm.Has("next") {
+		return shell.NextPage(c.Field("next"))
+	}
+	return shell.NextPage(c.HTTP.URL.Query().Get("next"))
+}
+
+func showLogin(c *request) error {
+	again := c.HTTP.URL.Query().Get("again") != "" || c.HTTP.PostForm != nil
+	if c.Session != nil && !again {
+		return c.RedirectAfterLogin(c.next())
+	}
+	page := loginPage{c.next(), c.Person(), c.HTTP.URL.Query().Get("name")} // which another program may have said
+	if page.Again != nil {
+		page.Name = page.Again.Name
+	}
+	return c.Show("login", page)
+}
+
+func logIn(c *request) error {
+	a := c.Browsers.Attempt(c.HTTP)
+	a.Name, a.Password = c.Field("name"), c.Field("password")
+	one, err := c.People.LogIn(c.Ctx, a)
+	if errors.Is(err, people.ErrCodeNeeded) {
+		if err := c.remember(one); err != nil {
+			return err
+		}
+		return c.Redirect("/login/code?" + url.Values{"next": {c.next()}}.Encode())
+	}
+	if errors.Is(err, people.ErrRefused) {
+		return shell.Refusal("refused.login")
+	}
+	if err != nil {
+		return err
+	}
+	return c.enter(one)
+}
+
+// enter has the browser keep a new session, in place of the one before, and leads on.
+func (c *request) enter(one *people.Session) error {
+	if err := c.remember(one); err != nil {
+		return err
+	}
+	return c.RedirectAfterLogin(c.next())
+}
+
+func (c *request) remember(one *people.Session) error {
+	if old := c.Session; old != nil {
+		if err := c.People.Renew(c.Ctx, old, one); err != nil {
+			return err
+		}
+	}
+	c.Browsers.Remember(c.Writer, one)
+	return nil
+}
+
+func showCode(c *request) error {
+	if c.PendingSession == nil {
+		return c.Redirect("/login?" + url.Values{"next": {c.next()}}.Encode())
+	}
+	return c.Show("code", c.next())
+}
+
+func confirmCode(c *request) error {
+	if c.PendingSession == nil { // it took too long
+		return showCode(c)
+	}
+	one, err := c.People.Confirm(c.Ctx, c.PendingSession, c.Field("code"), c.Browsers.Attempt(c.HTTP))
+	if errors.Is(err, people.ErrRefused) {
+		return shell.Refusal("refused.code")
+	}
+	if err != nil {
+		return err
+	}
+	return c.enter(one)
+}
+
+// answerQuestion sends what a device is to be asked, for passkey.js.
+func askPasskey(c *request) error {
+	return c.SendJSON(c.People.AskPasskey(c.Ctx, c.PasskeyOrigin))
+}
+
+// passkeyAnswer is what passkey.js has put into a form.
+func (c *request) passkeyAnswer() (a people.PasskeyAnswer, err error) {
+	if a.Sealed, err = base64.StdEncoding.DecodeString(c.Field("sealed")); err != nil {
+		return a, shell.ErrForm
+	}
+	if a.PRF, err = base64.StdEncoding.DecodeString(c.Field("secret")); err != nil {
+		return a, shell.ErrForm
+	}
+	a.Credential = []byte(c.Field("credential"))
+	return a, nil
+}
+
+func logInByPasskey(c *request) error {
+	answer, err := c.passkeyAnswer()
+	if err != nil {
+		return err
+	}
+	a := c.Browsers.Attempt(c.HTTP)
+	one, err := c.People.LogInByPasskey(c.Ctx, c.PasskeyOrigin, answer, a.Client, a.Agent)
+	if errors.Is(err, people.ErrRefused) {
+		return shell.Refusal("refused.passkey")
+	}
+	if err != nil {
+		return err
+	}
+	return c.enter(one)
+}
+
+func showLogout(c *request) error { return c.Show("logout", nil) }
+
+func logOut(c *request) error {
+	stillStored := false
+	for _, one := range []*people.Session{c.Session, c.PendingSession} {
+		if one == nil {
+			continue
+		}
+		err := c.People.EndSession(c.Ctx, one.Person.ID, one.ID)
+		if errors.Is(err, quorum.ErrNoMajority) {
+			stillStored = true
+		} else if err != nil {
+			return err
+		}
+	}
+	c.Browsers.Forget(c.Writer)
+	if stillStored {
+		return c.Done("logged-out-here", "/login")
+	}
+	return c.Done("logged-out", "/login")
+}
+
+// pass leads on to a program that has no login of its own, for those who may use it.
+func pass(c *request) error {
+	q := c.HTTP.URL.Query()
+	to, err := c.app.Hosts.Lead(c.Ctx, c.Session, q.Get("to"), q.Get("browser"))
+	switch {
+	case errors.Is(err, auth.ErrNotAdmitted):
+		return shell.ErrNotAdmitted
+	case errors.Is(err, auth.ErrNoHost):
+		return shell.ErrNoPage
+	case err != nil:
+		return err
+	}
+	return c.Redirect(to)
+}

@@ -1,0 +1,46 @@
+// Package calendar is the console's application for calendars and contacts.
+package calendar
+
+import (
+	"embed"
+	"slices"
+
+	"grange/internal/calendar"
+	"grange/internal/console/shell"
+)
+
+//go:embed pages/*.html
+var templates embed.FS
+
+// Options are the dependencies of the application.
+type Options struct {
+	// Calendars is nil if the service is off. All pages then answer 404.
+	Calendars *calendar.Service
+	// DAVURL is where CalDAV clients and subscribers find the calendars; "": nowhere.
+	DAVURL string
+}
+
+// App is the application with its dependencies. Make it with New.
+type App struct {
+	Options
+}
+
+// New returns the application. It starts nothing.
+func New(o Options) *App { return &App{Options: o} }
+
+// Application returns what the shell needs to serve the pages.
+func (a *App) Application() shell.Application {
+	return shell.Application{Routes: shell.Bind(routes, a.wrap), Templates: templates}
+}
+
+// request is what the handlers get.
+type request struct {
+	*shell.Request
+	app *App
+}
+
+type route = shell.AppRoute[*request]
+
+func (a *App) wrap(c *shell.Request) *request { return &request{Request: c, app: a} }
+
+var routes = shell.OwnData(slices.Concat(calendarRoutes, contactRoutes))

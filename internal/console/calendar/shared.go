@@ -1,0 +1,57 @@
+package calendar
+
+import (
+	"archive/zip"
+	"slices"
+	"strings"
+
+	"grange/internal/calendar"
+	"grange/internal/console/shell"
+	"grange/internal/mail/message"
+)
+
+// What other applications need of calendars and contacts. Package console passes these methods to them.
+
+// MailContacts returns the addresses of the requester's first 2000 contacts that have any; none if the service is off.
+func (a *App) MailContacts(c *shell.Request) (addresses []message.Address, err error) {
+	const maxContacts = 2000
+	if a.Calendars == nil {
+		return nil, nil
+	}
+	err = a.wrap(c).withShelf(calendar.AddressBook, func(s *shelf) error {
+		all, err := calendar.Contacts(c.Ctx, "@", s.All...)
+		for _, one := range all[:min(len(all), maxContacts)] {
+			for _, address := range one.Emails {
+				local, domain, _ := strings.Cut(address, "@")
+				addresses = append(addresses, message.Address{Name: one.Title, Local: local, Domain: domain})
+			}
+		}
+		return err
+	})
+	return addresses, err
+}
+
+// AdoptEvent stores an iCalendar invitation in the requester's calendar, and redirects to the event.
+func (a *App) AdoptEvent(c *shell.Request, invitation []byte) error {
+	return a.wrap(c).withShelf(calendar.Calendar, func(s *shelf) error {
+		in, name, err := s.home.Adopt(c.Ctx, invitation)
+		return c.Saved(s.URL("/event", "in", in, "name", name), err)
+	})
+}
+
+// GroupCalendars returns the calendars of a group that the requester can open. Their contents can no longer be read.
+func (a *App) GroupCalendars(c *shell.Request, groupID string) (found []*calendar.Collection, err error) {
+	err = a.wrap(c).withShelf(calendar.Calendar, func(s *shelf) error {
+		found = slices.DeleteFunc(s.All, func(one *calendar.Collection) bool { return one.Owner.ID != groupID })
+		return nil
+	})
+	return found, err
+}
+
+// Export adds the requester's own calendars and address books to a data export; nothing if the service is off.
+func (a *App) Export(c *shell.Request, archive *zip.Writer) error {
+	if a.Calendars == nil {
+		return nil
+	}
+	return a.wrap(c).exportCollections(archive)
+}

@@ -1,0 +1,171 @@
+package console
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"grange/internal/association"
+	"grange/internal/calendar"
+	"grange/internal/console/account"
+	associationapp "grange/internal/console/association"
+	"grange/internal/console/auditlog"
+	calendarapp "grange/internal/console/calendar"
+	"grange/internal/console/directory"
+	filesapp "grange/internal/console/files"
+	"grange/internal/console/operator"
+	"grange/internal/console/shell"
+	"grange/internal/console/shell/spaces"
+	"grange/internal/console/sites"
+	"grange/internal/console/webmail"
+	"grange/internal/files"
+	"grange/internal/identity/auth"
+	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
+	"grange/internal/lib/quorum"
+	"grange/internal/lib/trace"
+)
+
+// Options are the parts and settings of a Server. Those without a default are needed.
+type Options struct {
+	People   *people.People
+	Browsers *auth.Browsers
+	// Admin is the admin API, whose client the pages for operators are; nil: there are no such pages.
+	Admin http.Handler
+	// Association is its name, as people write it.
+	Association string
+	// URL is where browsers find the pages: "https://example.org", without a path. Passkeys are bound to it. Browsers has
+	// to be Secure if it begins with https.
+	URL string
+	// ContentHost is the host name from which browsers get what members have uploaded, by the scheme and port of URL.
+	ContentHost string
+	Files       *files.Files
+	Web         Web
+	S3          S3
+	Devices     Devices
+	// Mail is nil where there is no webmail.
+	Mail *Mail
+	// Calendars is nil where there are no pages for calendars and contacts.
+	Calendars *calendar.Service
+	// Affairs is nil where there are no pages for those of the association.
+	Affairs *association.Service
+	// Operations are for its public figures. Default: nothing is known.
+	Operations func(context.Context) (Operations, error)
+	// Hosts of programs without a login of their own lead people here.
+	Hosts *auth.Hosts
+	// Programs say, for each purpose of app passwords, what people enter in their programs. Passwords can be made for
+	// these purposes only.
+	Programs map[people.Purpose][]Setting
+	// Quorum tells whether the node is cut off. Default: it never is.
+	Quorum *quorum.Monitor
+	// Logger gets internal errors and panics. Default: none.
+	Logger *slog.Logger
+	// Now is the clock. Default: time.Now.
+	Now func() time.Time
+	// RequestsMax is how many requests may be in flight. Default 256.
+	RequestsMax int
+	Events      Events
+	// Tracer begins a trace for each request; nil does not.
+	Tracer *trace.Tracer
+}
+
+// The types of Options and of New's result, under the names by which callers know them.
+type (
+	Server     = shell.Server
+	Events     = shell.Events
+	RequestEnd = shell.RequestEnd
+	Setting    = shell.ClientSetting
+	Field      = shell.SettingField
+	Devices    = account.Devices
+	Operations = associationapp.Operations
+	S3         = filesapp.S3
+	Web        = sites.Web
+	Mail       = webmail.Mail
+)
+
+// The fields of a Setting.
+const (
+	FieldAddress  = shell.FieldAddress
+	FieldFiles    = shell.FieldFiles
+	FieldIncoming = shell.FieldIncoming
+	FieldOutgoing = shell.FieldOutgoing
+	FieldUser     = shell.FieldUser
+	FieldBase     = shell.FieldBase
+)
+
+// Language returns the translations of a language code for text outside the pages, such as mail and alerts. It reports
+// false for an unknown code, and parses no template.
+func Language(code string) (phrase.Language, bool) { return shell.PhraseLanguage(code) }
+
+// New assembles the applications in a shell, and parses their templates. It starts nothing. The error says what is
+// wrong with Options.URL or Options.ContentHost.
+func New(o Options) (*Server, error) {
+	a := newApps(o)
+	return shell.New(shell.Options{
+		People: o.People, Browsers: o.Browsers, Association: o.Association, URL: o.URL, ContentHost: o.ContentHost,
+		Programs: o.Programs, Quorum: o.Quorum, Logger: o.Logger, Now: o.Now, MaxRequests: o.RequestsMax,
+		Events: o.Events, Tracer: o.Tracer,
+		// An error that several applications know is explained by the first of them.
+		Apps: []shell.Application{
+			a.operator.Application(), a.webmail.Application(), a.calendar.Application(), a.association.Application(),
+			a.sites.Application(), a.files.Application(), a.account.Application(), directory.Application(),
+			auditlog.Application(),
+		},
+		Menu:         shell.MenuOptions{Mail: a.webmail.InUse, Calendars: o.Calendars != nil, Operator: o.Admin != nil},
+		ServeContent: a.serveContent,
+	})
+}
+
+// apps are the applications that have dependencies of their own.
+type apps struct {
+	account     *account.App
+	association *associationapp.App
+	calendar    *calendarapp.App
+	files       *filesapp.App
+	operator    *operator.App
+	sites       *sites.App
+	webmail     *webmail.App
+}
+
+// newApps gives each application its services, and what it needs of other applications as functions.
+func newApps(o Options) *apps {
+	opener := spaces.Opener{Files: o.Files, Region: o.S3.Region}
+	a := &apps{
+		operator: operator.New(operator.Options{Admin: o.Admin}),
+		files:    filesapp.New(filesapp.Options{Spaces: opener, S3: o.S3}),
+		sites:    sites.New(sites.Options{Spaces: opener, Web: o.Web}),
+		calendar: calendarapp.New(calendarapp.Options{Calendars: o.Calendars, DAVURL: o.Devices.DAV}),
+	}
+	a.webmail = webmail.New(webmail.Options{
+		Mail: o.Mail, Spaces: opener, Contacts: a.calendar.MailContacts, AdoptEvent: a.calendar.AdoptEvent,
+	})
+	a.association = associationapp.New(associationapp.Options{
+		Affairs: o.Affairs, Calendars: o.Calendars, Operations: o.Operations, GroupCalendars: a.calendar.GroupCalendars,
+	})
+	accountOptions := account.Options{
+		Hosts: o.Hosts, Devices: o.Devices, SealedExports: []account.SealedExport{a.webmail.Export, a.calendar.Export},
+	}
+	if o.Mail != nil {
+		accountOptions.MTA = o.Mail.MTA
+	}
+	if o.Affairs != nil {
+		accountOptions.ExportRecords = a.association.ExportRecords
+	}
+	a.account = account.New(accountOptions)
+	return a
+}
+
+// serveContent passes a request at the content origin to the application that issued its URL.
+func (a *apps) serveContent(c *shell.Request) error {
+	switch {
+	case c.Param("document") != "":
+		return a.association.ServeDocument(c)
+	case c.Param("mail") != "":
+		return a.webmail.ServePart(c)
+	case c.HTTP.URL.Path == webmail.PartPath:
+		return shell.ErrNoPage
+	default:
+		return a.files.ServeContent(c)
+	}
+}

@@ -1,0 +1,185 @@
+package directory
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"grange/internal/console/shell/grants"
+	"grange/internal/identity/audit"
+	"grange/internal/identity/people"
+)
+
+// peopleMax is how many people a page lists. Whoever is looked for beyond that is found by a name.
+const peopleMax = 200
+
+// peoplePage lists people.
+type peoplePage struct {
+	Search string
+	Found  []*people.Person // by name
+	More   bool             // there are others
+}
+
+func showPeople(c *request) error {
+	p := peoplePage{Search: strings.TrimSpace(c.HTTP.URL.Query().Get("q"))}
+	wanted := strings.ToLower(p.Search)
+	err := c.People.People(c.Ctx, func(one *people.Person) error {
+		if strings.Contains(strings.ToLower(one.Name+"\n"+one.Title+"\n"+one.Email), wanted) {
+			p.Found = append(p.Found, one)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	slices.SortFunc(p.Found, func(a, b *people.Person) int { return strings.Compare(a.Name, b.Name) })
+	if p.More = len(p.Found) > peopleMax; p.More {
+		p.Found = p.Found[:peopleMax]
+	}
+	return c.Show("people", p)
+}
+
+// maxAuditEntries is how many entries of the audit log a person's page shows.
+const maxAuditEntries = 50
+
+// personPage is a person as administrators see her.
+type personPage struct {
+	*people.Person
+	Groups  []*people.Group
+	By      string // who invited her; "": an operator did
+	Journal audit.Page
+	Ends    time.Time // when the things of somebody who has left are deleted
+	Grants  grants.List
+}
+
+func showPerson(c *request) error {
+	s := c.People
+	one, err := s.Person(c.Ctx, c.HTTP.PathValue("person"))
+	if err != nil {
+		return err
+	}
+	p := personPage{Person: one}
+	if p.Groups, err = s.Groups(c.Ctx); err != nil {
+		return err
+	}
+	p.Groups = slices.DeleteFunc(p.Groups, func(g *people.Group) bool { return !one.Belongs(g.ID) })
+	if by, err := s.Person(c.Ctx, one.InvitedBy); err == nil {
+		p.By = by.Label()
+	}
+	rules, err := s.Rules(c.Ctx)
+	if err != nil {
+		return err
+	}
+	p.Ends = rules.Ends(one.Since)
+	if p.Journal, err = s.AuditLog().Read(c.Ctx, "", one.ID, maxAuditEntries); err != nil {
+		return err
+	}
+	if p.Grants, err = grants.ListFor(c.Request, one, "/people/"+one.ID, grants.Any); err != nil {
+		return err
+	}
+	return c.Show("person", p)
+}
+
+func confirmPerson(c *request) error {
+	if err := c.People.ConfirmPerson(c.Ctx, c.Actor(), c.HTTP.PathValue("person")); err != nil {
+		return err
+	}
+	return c.Done("saved", c.HTTP.URL.EscapedPath())
+}
+
+func renamePerson(c *request) error {
+	name := strings.ToLower(c.TrimmedField("name"))
+	p, err := c.People.Update(c.Ctx, c.Actor(), c.HTTP.PathValue("person"), people.PersonUpdate{Name: &name})
+	if err != nil {
+		return err
+	}
+	return c.Done("saved", "/people/"+p.ID)
+}
+
+func suspend(c *request) error {
+	p, err := c.People.SetState(c.Ctx, c.Actor(), c.HTTP.PathValue("person"), people.Suspended)
+	if err != nil {
+		return err
+	}
+	return c.Done("suspended", "/people/"+p.ID)
+}
+
+// closePage says what becomes of the things of somebody who leaves.
+type closePage struct {
+	*people.Person
+	Has  []people.Belonging
+	Ends time.Time // when it is deleted, if she leaves now
+}
+
+func showClose(c *request) error {
+	p, err := c.People.Person(c.Ctx, c.HTTP.PathValue("person"))
+	if err != nil {
+		return err
+	}
+	has, err := c.People.Belongings(c.Ctx, p)
+	if err != nil {
+		return err
+	}
+	rules, err := c.People.Rules(c.Ctx)
+	if err != nil {
+		return err
+	}
+	return c.Show("close", closePage{p, has, rules.Ends(c.Now())})
+}
+
+func closePerson(c *request) error {
+	p, err := c.People.SetState(c.Ctx, c.Actor(), c.HTTP.PathValue("person"), people.Leaving)
+	if err != nil {
+		return err
+	}
+	return c.Done("closed", "/people/"+p.ID)
+}
+
+func letIn(c *request) error {
+	p, err := c.People.SetState(c.Ctx, c.Actor(), c.HTTP.PathValue("person"), people.Active)
+	if err != nil {
+		return err
+	}
+	return c.Done("let-in", "/people/"+p.ID)
+}
+
+// recoveryLinkPage is about a link for somebody who cannot log in.
+type recoveryLinkPage struct {
+	*people.Person
+	Recoverable bool // the association has a recovery key
+}
+
+func showRecoveryLink(c *request) error {
+	p, err := c.People.Person(c.Ctx, c.HTTP.PathValue("person"))
+	if err != nil {
+		return err
+	}
+	recoverable, err := c.recoverable()
+	if err != nil {
+		return err
+	}
+	return c.Show("recovery-link", recoveryLinkPage{p, recoverable})
+}
+
+// makeRecoveryLink makes a link for somebody who cannot log in. Whoever gives it on has to be sure that it is she.
+func makeRecoveryLink(c *request) error {
+	var key []byte
+	var err error
+	if paper := c.Field("key"); paper != "" {
+		if key, err = people.ParseAssociationKey(paper); err != nil {
+			return err
+		}
+	}
+	personID := c.HTTP.PathValue("person")
+	made, code, err := c.People.RecoveryLink(c.Ctx, c.Actor(), personID, key)
+	if err != nil {
+		return err
+	}
+	p, err := c.People.Person(c.Ctx, personID)
+	if err != nil {
+		return err
+	}
+	return c.ShowOnce("invited", linkToGive{
+		URL: c.BaseURL + "/recover/" + code, Ends: made.Ends, For: p.Label(), Back: "/people/" + p.ID,
+	})
+}

@@ -1,0 +1,75 @@
+package operator
+
+import (
+	"strings"
+
+	"grange/internal/admin"
+)
+
+type hostRoutesPage struct {
+	Routes       []admin.Route
+	Certificates []admin.Certificate
+}
+
+func showHostRoutes(c *request) (err error) {
+	var p hostRoutesPage
+	if p.Routes, err = c.admin().Routes(c.Ctx); err != nil {
+		return err
+	}
+	if p.Certificates, err = c.admin().Certificates(c.Ctx); err != nil {
+		return err
+	}
+	return c.Show("ops-routes", p)
+}
+
+type hostRoutePage struct {
+	admin.Route
+	Lines string // one for each backend: its URL, and its zone if it has one
+}
+
+func showHostRoute(c *request) (err error) {
+	var p hostRoutePage
+	if host := c.HTTP.PathValue("host"); host != "" {
+		if p.Route, err = c.admin().Route(c.Ctx, host); err != nil {
+			return err
+		}
+	}
+	for _, b := range p.Backends {
+		p.Lines += strings.TrimSpace(b.URL+" "+b.Zone) + "\n"
+	}
+	if c.HTTP.PostForm.Has("backends") {
+		p.AnyCertificate = c.Field("any-certificate") != ""
+	}
+	return c.Show("ops-route", p)
+}
+
+func saveHostRoute(c *request) (err error) {
+	change := admin.RouteChange{
+		Health: new(strings.TrimSpace(c.Field("health"))), AnyCertificate: new(c.Field("any-certificate") != ""),
+		Login: new(strings.Fields(strings.ReplaceAll(c.Field("login"), ",", " "))),
+	}
+	for line := range strings.Lines(c.Field("backends")) {
+		if url, zone, _ := strings.Cut(strings.TrimSpace(line), " "); url != "" {
+			change.Backends = append(change.Backends, admin.NewProgram{URL: url, Zone: strings.TrimSpace(zone)})
+		}
+	}
+	if host := c.HTTP.PathValue("host"); host != "" {
+		_, err = c.admin().ChangeRoute(c.Ctx, host, change)
+	} else {
+		_, err = c.admin().AddRoute(c.Ctx, admin.NewRoute{Host: strings.TrimSpace(c.Field("host")), RouteChange: change})
+	}
+	if err != nil {
+		return err
+	}
+	return c.Done("ops-saved", "/routes")
+}
+
+func removeHostRoute(c *request) error {
+	if err := c.ConfirmName("confirm", c.HTTP.PathValue("host")); err != nil {
+		return err
+	}
+	if err := c.admin().RemoveRoute(c.Ctx, c.HTTP.PathValue("host")); err != nil {
+		return err
+	}
+	return c.Done("ops-deleted", "/routes")
+}

@@ -1,0 +1,29 @@
+package shell
+
+import (
+	"html/template"
+	"io/fs"
+)
+
+// Application is what one part of the console adds to the shell.
+type Application struct {
+	// Routes are all its pages and forms: see Bind.
+	Routes []*Route
+	// Templates has the files pages/*.html.
+	Templates fs.FS
+	// Functions returns further template functions for a language; nil: there are none.
+	Functions func(*Language) template.FuncMap
+	// Explain maps an error of the application's services to an HTTP status and a translated message, or returns status
+	// 0 for any other error. It is asked about the errors of all applications. An error with status 500 is logged.
+	// nil: there are no such errors.
+	Explain func(*Request, error) (status int, text string)
+}
+
+// MenuOptions say which optional entries the menu has.
+type MenuOptions struct {
+	// Mail reports whether the webmail is in use. It is called for each page, since that can change. nil: it is not.
+	Mail      func() bool
+	Calendars bool
+	// Operator shows the operator's pages to those who may read the cluster's status.
+	Operator bool
+}

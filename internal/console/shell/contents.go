@@ -1,0 +1,148 @@
+package shell
+
+import (
+	"cmp"
+	"errors"
+	"mime"
+	"net/http"
+	"net/url"
+	"path"
+	"strconv"
+	"strings"
+	"time"
+
+	"grange/internal/cluster/index/object"
+	"grange/internal/netx/content"
+)
+
+// What members have uploaded is sent from another origin than the pages, which knows no cookies and has nothing else.
+// An address there opens one file or folder, for some hours, and only while its session or link holds. Besides that,
+// nothing is sent as a type that runs scripts, whatever its owner says that it is.
+
+// ErrContentExpired reports a URL at the content origin whose time or session has ended, or whose token is wrong.
+var ErrContentExpired = errors.New("console: the URL of the content is no longer valid")
+
+// serveContent is the one handler of the content origin.
+func serveContent(c *Request) error {
+	until, ok := content.ParseDigits(c.Param("until")) // the token covers it
+	if ok && c.Now().Unix() > until {
+		return ErrContentExpired
+	}
+	return c.server.o.ServeContent(c)
+}
+
+// Disposition is whether a browser shows a content or saves it (RFC 6266).
+type Disposition string
+
+const (
+	Inline     Disposition = "inline"
+	Attachment Disposition = "attachment"
+)
+
+// FilePreview is how a file is shown.
+type FilePreview struct {
+	Kind      string // as the templates and the style sheet call it
+	MediaType string // "": it is not shown
+}
+
+// maxTextPreviewBytes is the longest text that is shown, in bytes.
+const maxTextPreviewBytes = 2 << 20
+
+func (p FilePreview) Fits(size int64) bool {
+	return p.MediaType != "" && (p.Kind != "text" || size <= maxTextPreviewBytes)
+}
+
+// PreviewOf goes by the name of a file alone.
+func PreviewOf(name string) FilePreview {
+	if name == "" || strings.HasSuffix(name, "/") {
+		return FilePreview{Kind: "folder"}
+	}
+	switch ending := strings.ToLower(strings.TrimPrefix(path.Ext(name), ".")); ending {
+	case "png", "jpeg", "gif", "webp", "avif", "bmp":
+		return FilePreview{"picture", "image/" + ending}
+	case "jpg":
+		return FilePreview{"picture", "image/jpeg"}
+	case "svg":
+		return FilePreview{"picture", "image/svg+xml"}
+	case "wav", "flac", "aac":
+		return FilePreview{"sound", "audio/" + ending}
+	case "ogg", "oga", "opus":
+		return FilePreview{"sound", "audio/ogg"}
+	case "mp3":
+		return FilePreview{"sound", "audio/mpeg"}
+	case "m4a":
+		return FilePreview{"sound", "audio/mp4"}
+	case "mp4", "m4v", "mov":
+		return FilePreview{"film", "video/mp4"}
+	case "webm", "mkv":
+		return FilePreview{"film", "video/webm"}
+	case "pdf":
+		return FilePreview{"pdf", "application/pdf"}
+	case "txt", "md", "csv", "tsv", "log", "json", "xml", "yaml", "yml", "toml", "ini", "conf", "html", "htm", "css", "js",
+		"go", "py", "sh", "c", "tex", "srt", "ics", "vcf":
+		return FilePreview{"text", "text/plain; charset=utf-8"}
+	default:
+		return FilePreview{Kind: "other"}
+	}
+}
+
+// AllowPreviews lets this page show contents.
+func (c *Request) AllowPreviews() {
+	const name = "Content-Security-Policy"
+	from := c.ContentURL
+	policy := strings.Replace(c.Writer.Header().Get(name), "img-src", "img-src "+from, 1)
+	c.Writer.Header().Set(name, policy+"; media-src "+from+"; frame-src "+from)
+}
+
+// HasContents tells whether a request is for the origin of contents, where nothing else may be served.
+func (s *Server) HasContents(r *http.Request) bool {
+	return strings.EqualFold(strings.TrimSuffix((&url.URL{Host: r.Host}).Hostname(), "."), s.contents.Hostname())
+}
+
+// DescribeContent sets the header for a content that is saved under a name, or shown if the query asks for that.
+func (c *Request) DescribeContent(name string, p FilePreview) {
+	d, mediaType := Attachment, "application/octet-stream"
+	policy := "default-src 'none'; style-src 'unsafe-inline'; img-src data:"
+	if c.Param("as") == string(Inline) && p.MediaType != "" {
+		d, mediaType = Inline, p.MediaType
+	}
+	if p.Kind != "pdf" { // browsers show none in a sandbox; their viewers are one
+		policy += "; sandbox allow-downloads"
+	}
+	h := c.Writer.Header()
+	h.Del("Cross-Origin-Opener-Policy")
+	h.Set("Content-Security-Policy", policy)
+	h.Set("Referrer-Policy", "no-referrer")
+	h.Set("X-Robots-Tag", "noindex")
+	h.Set("Content-Type", mediaType)
+	h.Set("Content-Disposition", cmp.Or(mime.FormatMediaType(string(d), map[string]string{"filename": name}), string(d)))
+}
+
+// ContentIdleTimeout is how long a browser may take nothing. One that has paused a film asks again for the rest.
+const ContentIdleTimeout = time.Minute
+
+// PrepareRange sets the header for the part of a content that is asked for. If no bytes are wanted, it answers.
+func (c *Request) PrepareRange(v *object.Version) (span content.Span, wanted bool) {
+	h := c.Writer.Header()
+	h.Set("ETag", `"`+v.ETag+`"`)
+	h.Set("Accept-Ranges", "bytes")
+	match := c.HTTP.Header.Get("If-Match")
+	if match != "" && match != h.Get("ETag") { // how Firefox goes on with a download
+		c.Writer.WriteHeader(http.StatusPreconditionFailed)
+		return span, false
+	}
+	span, err := content.SpanOf(c.HTTP.Header, v)
+	if err != nil {
+		h.Set("Content-Range", content.Unsatisfied(v.Size))
+		c.Writer.WriteHeader(http.StatusRequestedRangeNotSatisfiable)
+		return span, false
+	}
+	h.Set("Content-Length", strconv.FormatInt(span.Length, 10))
+	if span.Partial {
+		h.Set("Content-Range", span.ContentRange(v.Size))
+	}
+	if c.HTTP.Method == http.MethodHead {
+		c.Writer.WriteHeader(span.Status())
+	}
+	return span, c.HTTP.Method != http.MethodHead
+}

@@ -1,0 +1,170 @@
+package shell
+
+import (
+	"errors"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"grange/internal/calendar"
+	"grange/internal/calendar/ical"
+	"grange/internal/calendar/vcard"
+	"grange/internal/cluster/catalog"
+	"grange/internal/identity/people"
+	"grange/internal/lib/admission"
+	"grange/internal/lib/phrase"
+	"grange/internal/lib/quorum"
+	"grange/internal/lib/spool"
+	"grange/internal/mail/mta"
+	"grange/internal/store"
+)
+
+var (
+	ErrNoPage    = errors.New("console: there is no such page")
+	errForeign   = errors.New("console: the form is one of another site")
+	ErrForbidden = errors.New("console: who asks may not do this")
+	ErrForm      = errors.New("console: the form cannot be read")
+	// ErrNotAdmitted reports somebody who may not use the program that led her here.
+	ErrNotAdmitted = errors.New("console: the program is for other groups")
+)
+
+// Refusal is a refusal by its text.
+type Refusal string
+
+// Error implements error.
+func (s Refusal) Error() string { return "console: refused: " + string(s) }
+
+// Explain says what an error means to who asks: the one place where errors become words. known is false for those that
+// are our own business.
+func (c *Request) Explain(err error) (status int, text string, known bool) {
+	if errors.Is(err, quorum.ErrNoMajority) {
+		c.Writer.Header().Set("Retry-After", "5")
+		return http.StatusServiceUnavailable, c.explainOutage(), true
+	}
+	for _, app := range c.server.o.Apps {
+		if app.Explain == nil {
+			continue
+		}
+		status, text := app.Explain(c, err)
+		if status != 0 {
+			return status, text, status != http.StatusInternalServerError
+		}
+	}
+	if slow, ok := errors.AsType[*people.SlowError](err); ok {
+		c.Writer.Header().Set("Retry-After", strconv.Itoa(CeilSeconds(slow.Wait)))
+		return http.StatusTooManyRequests, c.Language.wait(slow.Wait), true
+	}
+	if own, ok := errors.AsType[Refusal](err); ok {
+		return http.StatusUnprocessableEntity, c.Language.Say(string(own)), true
+	}
+	if e, ok := errors.AsType[*phrase.Error](mta.UserError(err)); ok {
+		return statusOfRefusal(e), e.In(c.Language.Phrases()), true
+	}
+	for _, row := range plainErrors {
+		if !slices.ContainsFunc(row.errs, func(target error) bool { return errors.Is(err, target) }) {
+			continue
+		}
+		if row.status == http.StatusServiceUnavailable {
+			c.Writer.Header().Set("Retry-After", "5")
+		}
+		return row.status, c.Language.Say(string(row.text)), true
+	}
+	return http.StatusInternalServerError, c.Language.Say("error.ours"), false
+}
+
+// statusOfRefusal is the HTTP status for a service's error. With 422 the form is shown again.
+func statusOfRefusal(e *phrase.Error) int {
+	switch {
+	case errors.Is(e, calendar.ErrDenied), errors.Is(e, mta.ErrNotFound): // both are about what was typed
+		return http.StatusUnprocessableEntity
+	case e.Kind == phrase.NotFound:
+		return http.StatusNotFound
+	case e.Kind == phrase.Denied:
+		return http.StatusForbidden
+	case e.Kind == phrase.NoSpace:
+		return http.StatusInsufficientStorage
+	}
+	return http.StatusUnprocessableEntity
+}
+
+// plainErrors has the texts for errors that carry none: those of the store, of parsers and of the console itself.
+var plainErrors = []struct {
+	status int
+	text   Refusal
+	errs   []error
+}{
+	{http.StatusNotFound, Refusal("phrase.error.none"), []error{ErrNoPage, store.ErrNoBucket}},
+	{http.StatusForbidden, Refusal("phrase.error.forbidden"), []error{ErrForbidden}},
+	{http.StatusForbidden, Refusal("phrase.share.again"), []error{ErrContentExpired}},
+	{http.StatusForbidden, Refusal("error.groups"), []error{ErrNotAdmitted}},
+	{http.StatusForbidden, Refusal("error.foreign"), []error{errForeign}},
+	{http.StatusForbidden, Refusal("files.sealed"), []error{store.ErrKeyNeeded}},
+	{http.StatusUnprocessableEntity, Refusal("cal.unreadable"), []error{ical.ErrSyntax, ical.ErrObject, vcard.ErrSyntax}},
+	{http.StatusUnprocessableEntity, Refusal("phrase.cal.limit"), []error{
+		ical.ErrTooManyAttendees, ical.ErrTooManyInstances,
+	}},
+	{http.StatusUnprocessableEntity, Refusal("phrase.files.taken"), []error{store.ErrBucketExists, store.ErrBucketOwned}},
+	{http.StatusUnprocessableEntity, Refusal("phrase.files.too-many"), []error{catalog.ErrLimit}},
+	{http.StatusUnprocessableEntity, Refusal("files.too-large"), []error{store.ErrTooLarge}},
+	{http.StatusUnprocessableEntity, Refusal("files.locked"), []error{store.ErrLocked}},
+	{http.StatusUnprocessableEntity, Refusal("lock.refused"), []error{store.ErrFileLocked}},
+	{http.StatusUnprocessableEntity, Refusal("files.not-empty"), []error{store.ErrNotEmpty}},
+	{http.StatusInsufficientStorage, Refusal("files.quota"), []error{store.ErrQuota}},
+	{http.StatusInsufficientStorage, Refusal("files.full"), []error{store.ErrNoSpace}},
+	{http.StatusRequestTimeout, Refusal("files.broken-off"), []error{ErrBody}},
+	{http.StatusConflict, Refusal("files.broken-off"), []error{
+		store.ErrSizeMismatch, store.ErrNoUpload, store.ErrInvalidPart, store.ErrPartTooSmall,
+	}},
+	{http.StatusBadRequest, Refusal("error.form"), []error{ErrForm}},
+	{http.StatusServiceUnavailable, Refusal("error.unavailable"), []error{store.ErrUnavailable}},
+	{http.StatusServiceUnavailable, Refusal("error.busy"), []error{admission.ErrBusy, spool.ErrFull}},
+}
+
+// fieldOf names the field of a form that a refusal is about.
+var fieldOf = map[people.Code]string{
+	people.NameInvalid: "name", people.NameTaken: "name", people.NameUsed: "name", people.PasswordTooShort: "password",
+	people.PasswordTooLong: "password", people.PasswordTooKnown: "password", people.CodeWrong: "code",
+	people.EmailInvalid: "email",
+}
+
+// fail answers with an error: on the page of the form that was refused, or on one of its own.
+func (c *Request) fail(err error) {
+	if c.Writer.Status != 0 {
+		return
+	}
+	status, text, known := c.Explain(err)
+	if !known && c.Ctx.Err() == nil { // else the browser has left
+		c.Logger.LogAttrs(c.Ctx, slog.LevelError, "request failed", slog.String("request_id", c.ID),
+			slog.String("page", c.Route.Name()), slog.Any("error", err))
+	}
+	c.status = status
+	if c.server.HasContents(c.HTTP) {
+		_ = c.Send("text/plain; charset=utf-8", []byte(text+"\n")) // which never fails
+		return
+	}
+	if c.WantsJSON() {
+		_ = c.SendJSON(map[string]string{"error": text}, nil) // nor does this
+		return
+	}
+	for code, field := range fieldOf {
+		if code.Matches(err) {
+			c.InvalidField = field
+		}
+	}
+	again := status == http.StatusUnprocessableEntity || status == http.StatusTooManyRequests ||
+		status == http.StatusServiceUnavailable
+	if again && c.permitted && c.HTTP.Method == http.MethodPost {
+		c.Refused = text
+		if p := c.server.PageOf(c.Route); p != nil && p.handle(c) == nil {
+			return
+		}
+	}
+	if err := c.Show("error", text); err != nil {
+		c.Logger.LogAttrs(c.Ctx, slog.LevelError, "error page failed", slog.String("request_id", c.ID),
+			slog.Any("error", err))
+	}
+}
+
+// ErrBody reports a body that did not come to its end.
+var ErrBody = errors.New("console: the body broke off")

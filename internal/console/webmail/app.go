@@ -1,0 +1,84 @@
+// Package webmail is the console's mail client, with the settings of a mailbox.
+package webmail
+
+import (
+	"archive/zip"
+	"embed"
+	"math"
+
+	"grange/internal/console/shell"
+	"grange/internal/console/shell/spaces"
+	"grange/internal/lib/admission"
+	"grange/internal/lib/spool"
+	"grange/internal/mail/mailbox"
+	"grange/internal/mail/mailbox/migrate"
+	"grange/internal/mail/message"
+	"grange/internal/mail/mta"
+)
+
+//go:embed pages/*.html
+var templates embed.FS
+
+// Options are the dependencies of the application.
+type Options struct {
+	// Mail is nil if the service is off. All pages then answer 404.
+	Mail *Mail
+	// Spaces has the files that can be attached, and takes attachments.
+	Spaces spaces.Opener
+	// Contacts returns the addresses that are suggested as recipients.
+	Contacts func(*shell.Request) ([]message.Address, error)
+	// AdoptEvent stores an iCalendar invitation in the requester's calendar, and answers the request.
+	AdoptEvent func(c *shell.Request, invitation []byte) error
+}
+
+// Mail is what the webmail is made of.
+type Mail struct {
+	Mailboxes *mailbox.Service
+	MTA       *mta.MTA
+	Importer  *migrate.Importer
+	Spool     *spool.Spool
+	// MessageBytes is the size of the largest message.
+	MessageBytes int64
+}
+
+// App is the application with its dependencies. Make it with New.
+type App struct {
+	Options
+	drafts *admission.Allotment // in the spool, by person; the shell's budgets bound all together
+}
+
+// New returns the application. It starts nothing.
+func New(o Options) *App {
+	return &App{Options: o, drafts: admission.NewAllotment(math.MaxInt, draftsAtATime)}
+}
+
+// Application returns what the shell needs to serve the pages.
+func (a *App) Application() shell.Application {
+	return shell.Application{Routes: shell.Bind(routes, a.wrap), Templates: templates}
+}
+
+// request is what the handlers get.
+type request struct {
+	*shell.Request
+	app *App
+}
+
+type route = shell.AppRoute[*request]
+
+func (a *App) wrap(c *shell.Request) *request { return &request{Request: c, app: a} }
+
+// InUse tells whether mail is on, and has a domain.
+func (a *App) InUse() bool { return a.Mail != nil && a.Mail.MTA.InUse() }
+
+// ServePart sends a part of a message at the content origin.
+func (a *App) ServePart(c *shell.Request) error { return a.wrap(c).sendLetterPart() }
+
+// Export adds the requester's own mailbox to a data export, as mbox files; nothing if the service is off.
+func (a *App) Export(c *shell.Request, archive *zip.Writer) error {
+	if a.Mail == nil {
+		return nil
+	}
+	return inMail(func(c *request, d *desk) error {
+		return migrate.WriteMboxes(c.Ctx, d.All[0], archive, c.Now())
+	})(a.wrap(c))
+}

@@ -1,0 +1,157 @@
+package webmail
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"grange/internal/console/shell"
+	"grange/internal/mail/mailbox"
+	"grange/internal/store/access"
+)
+
+// ownMail is what it takes to ask for these pages. What may be done in which folder is for package mailbox to decide.
+const ownMail = access.PeopleReadPerson
+
+// routes take the id of a group as "box", a folder as "folder", and a message as "m": see letter.Ref.
+var routes = shell.OwnData([]*route{
+	shell.Page("/mail", ownMail, inMail(showMailList)),
+	shell.Form("/mail", "", ownMail, inMail(changeLetters)),
+	shell.Form("/mail", "empty", ownMail, inMail(emptyFolder)),
+	shell.Page("/mail/state", ownMail, inMail(tellMailState)),
+	shell.Page("/mail/read", ownMail, inMail(showLetter)),
+	shell.Form("/mail/read", "calendar", ownMail, inMail(adoptInvitation)),
+	shell.Page("/mail/write", ownMail, inMail(showDraft)),
+	shell.Form("/mail/write", "", ownMail, inMail(receiveDraft)).Streaming(),
+	shell.Page("/mail/files", ownMail, inMail(showPicker)),
+	shell.Form("/mail/files", "attach", ownMail, inMail(attachFile)),
+	shell.Form("/mail/files", "keep", ownMail, inMail(keepAttachment)),
+	shell.Page("/mail/folders", ownMail, inMail(showMailFolders)),
+	shell.Form("/mail/folders", "", ownMail, inMail(nameMailFolder)),
+	shell.Form("/mail/folders", "delete", ownMail, inMail(deleteMailFolder)),
+	shell.Page("/mail/rules", ownMail, inMail(showMailRules)),
+	shell.Form("/mail/rules", "add", ownMail, inMail(addMailRule)),
+	shell.Form("/mail/rules", "delete", ownMail, inMail(deleteMailRule)),
+	shell.Form("/mail/rules", "away", ownMail, inMail(setVacation)),
+	shell.Form("/mail/rules", "script", ownMail, inMail(setScript)).AfterLogin(),
+	shell.Page("/mail/deleted", ownMail, inMail(showDeletedMail)),
+	shell.Form("/mail/deleted", "undelete", ownMail, inMail(bringMailBack)),
+	shell.Form("/mail/deleted", "as-of", ownMail, inMail(bringMailBack)),
+	shell.Form("/mail/deleted", "forget", ownMail, inMail(forgetDeletedMail)).AfterLogin(),
+	shell.Page("/mail/move", ownMail, inMail(showMailMove)),
+	shell.Form("/mail/move", "fetch", ownMail, inMail(fetchMail)),
+	shell.Form("/mail/move", "stop", ownMail, inMail(stopFetching)),
+	shell.Form("/mail/move", "files", ownMail, inMail(importMail)).Streaming(),
+	shell.Form("/mail/move", "export", ownMail, inMail(exportMail)).Streaming().AfterLogin(),
+	shell.Page("/mail/addresses", ownMail, inMail(showMailAddresses)),
+	shell.Form("/mail/addresses", "throw-away", ownMail, inMail(changeAddresses)),
+	shell.Form("/mail/addresses", "add", ownMail, inMail(changeAddresses)),
+	shell.Form("/mail/addresses", "delete", ownMail, inMail(changeAddresses)),
+	shell.Form("/mail/addresses", "add-domain", ownMail, inMail(changeAddresses)),
+	shell.Form("/mail/addresses", "delete-domain", ownMail, inMail(changeAddresses)),
+})
+
+// desk is the mailbox that a page is about.
+type desk struct {
+	*mailbox.Mailbox
+	Now    *mailbox.View
+	Folder *mailbox.Folder // that the page is about; nil: none
+	// All are her own mailbox, and then those of her groups.
+	All []*mailbox.Mailbox
+
+	language *shell.Language
+}
+
+func inMail(handle func(*request, *desk) error) func(*request) error {
+	return func(c *request) error {
+		if c.app.Mail == nil {
+			return shell.ErrNoPage
+		}
+		login, err := c.app.Mail.Mailboxes.ForSession(c.Session)
+		if err != nil {
+			return err
+		}
+		own, err := login.Own(c.Ctx)
+		if err != nil {
+			return err
+		}
+		shared, err := login.Shared(c.Ctx)
+		if err != nil {
+			return err
+		}
+		d, err := c.deskOf(append([]*mailbox.Mailbox{own}, shared...), c.Param("box"))
+		if err != nil {
+			return err
+		}
+		return handle(c, d)
+	}
+}
+
+// deskOf opens the mailbox of a group, or with "" her own.
+func (c *request) deskOf(all []*mailbox.Mailbox, group string) (d *desk, err error) {
+	i := slices.IndexFunc(all, func(m *mailbox.Mailbox) bool { return m.Owner.Group == group })
+	if i < 0 {
+		return nil, shell.ErrNoPage
+	}
+	d = &desk{Mailbox: all[i], All: all, language: c.Language}
+	d.Now, err = d.View(c.Ctx)
+	return d, err
+}
+
+// URL is the address of a page about this mailbox. more are names and values for its query, in turn.
+func (d *desk) URL(page string, more ...any) string {
+	return shell.WithQuery("/mail"+page, append(more, "box", d.Owner.Group)...)
+}
+
+// Folders are those with a role, and then the others.
+func (d *desk) Folders() []*mailbox.Folder {
+	place := func(f *mailbox.Folder) uint { return uint(slices.Index(mailbox.Roles, f.Role)) }
+	return slices.SortedStableFunc(slices.Values(d.Now.Folders), func(a, b *mailbox.Folder) int {
+		return cmp.Compare(place(a), place(b))
+	})
+}
+
+// Label is what a folder is called; nil is the inbox.
+func (d *desk) Label(f *mailbox.Folder) string {
+	role := mailbox.Inbox
+	if f != nil {
+		role = f.Role
+	}
+	if role == "" {
+		return strings.ReplaceAll(f.Name, mailbox.Separator, " › ")
+	}
+	return d.language.Say("role." + string(role))
+}
+
+func (d *desk) folderBy(id string) *mailbox.Folder {
+	return d.Now.ByID(mailbox.FolderID(shell.ParseUint32(id)))
+}
+
+// letter is a message in a folder.
+type letter struct {
+	*mailbox.Entry
+	In *mailbox.Folder
+}
+
+func letterRef(f mailbox.FolderID, uid uint32) string { return fmt.Sprintf("%d.%d", f, uid) }
+
+// Ref is how addresses and forms name it.
+func (l letter) Ref() string { return letterRef(l.In.ID, l.UID) }
+
+// Is tells whether it has a system flag, such as "Seen".
+func (l letter) Is(flag string) bool { return l.Flags&mailbox.ParseFlag(`\`+flag) != 0 }
+
+func (d *desk) letterBy(ref string) (letter, error) {
+	folder, uid, _ := strings.Cut(ref, ".")
+	if f := d.folderBy(folder); f != nil && f.Entry(shell.ParseUint32(uid)) != nil {
+		return letter{f.Entry(shell.ParseUint32(uid)), f}, nil
+	}
+	return letter{}, mailbox.ErrNoMessage
+}
+
+// tellMailState lets a page ask whether it is old.
+func tellMailState(c *request, d *desk) error {
+	return c.SendJSON(strconv.FormatUint(d.Now.ModSeq, 10), nil)
+}
