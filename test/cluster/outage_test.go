@@ -146,9 +146,10 @@ func (s *outageSite) openProbes() []outageProbe {
 }
 
 // A site whose packets are all dropped answers every protocol with its temporary failure, from the moment of the cut.
+// That holds for barriers: under a lease, reads rightly succeed for another second.
 func TestCutOffSiteRefusesEveryProtocolInTime(t *testing.T) {
 	sideBySide(t, normalLoad)
-	s := newOutageSite(t)
+	s := newOutageSite(t, "--reads", "index")
 	fresh, open := slices.Concat(s.strictProbes(), s.memberProbes()), s.openProbes()
 	must(t, s.f.Net.Cut([]int{1}))
 	s.probe(outageDeadline, slices.Concat(fresh, open))
@@ -224,6 +225,7 @@ func TestMembersReadAtACutOffSite(t *testing.T) {
 	early(imapLogin, "SELECT INBOX")
 	s.sftp() // the first connection makes the host key
 	must(t, s.f.Net.Cut([]int{1}))
+	s.await(s.getObject, "^503") // the site's leases have run out
 	s.probe(outageDeadline, slices.Concat(s.strictProbes(), []outageProbe{
 		{"open IMAP", `\[ALERT\].*\[READ-ONLY\].*\. OK`, func() string { return early("FETCH 1 BODY.PEEK[]") }},
 	}))
