@@ -39,7 +39,7 @@ func (l *loop) setTimer() {
 	}
 }
 
-// tickDue handles the ticks that the loop has slept through on purpose. Those that a stall has cost are not made up for.
+// tickDue handles the ticks that the loop has slept through on purpose, but not those that a stall has cost.
 func (l *loop) tickDue() {
 	t := &l.ticks
 	now := cadence.Tick(l.h.opt.Tick)
