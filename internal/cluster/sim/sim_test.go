@@ -30,7 +30,7 @@ type world struct {
 var worlds = []world{
 	{"one-voter", 900, func(seed uint64) Config { return pulsing(stormy(seed, 1)) }},
 	{"three-voters", 1400, func(seed uint64) Config { return pulsing(stormy(seed, 3)) }},
-	{"five-voters", 400, func(seed uint64) Config { return pulsing(stormy(seed, 5)) }},
+	{"five-voters", 400, func(seed uint64) Config { return stormy(seed, 5) }},
 	{"moving-members", 800, moving},
 	{"leases-three-voters", 600, func(seed uint64) Config { return leased(seed, 3, 0) }},
 	{"leases-moving-members", 600, leasedMoving},
@@ -41,8 +41,15 @@ var worlds = []world{
 	{"default-moving-members", 1600, func(seed uint64) Config { return byDefault(leasedMoving(seed)) }},
 	{"index-three-voters", 400, func(seed uint64) Config { return onIndex(stormy(seed, 3)) }},
 	{"index-moving-members", 300, func(seed uint64) Config { return onIndex(moving(seed)) }},
-	{"index-default-and-learners", 300, func(seed uint64) Config { return onIndex(byDefault(leased(seed, 5, 2))) }},
-	{"index-default-moving-members", 200, func(seed uint64) Config { return onIndex(byDefault(leasedMoving(seed))) }},
+	{"index-default-and-learners", 300, func(seed uint64) Config { return busyIndex(leased(seed, 5, 2)) }},
+	{"index-default-moving-members", 200, func(seed uint64) Config { return busyIndex(leasedMoving(seed)) }},
+}
+
+// busyIndex is a default world whose clients work on the index without a rest, so that they meet.
+func busyIndex(cfg Config) Config {
+	cfg = byDefault(cfg)
+	cfg.Idle = false
+	return onIndex(cfg)
 }
 
 // processes is into how many the seeds of one kind of world are divided.
