@@ -244,11 +244,11 @@ func (c *request) draftOf(f url.Values) (d *message.Draft, wrong error) {
 
 // forRecipients is a draft without the fields that only drafts have. Submit removes Bcc.
 func forRecipients(draft message.Content) (message.Content, error) {
-	h, err := message.ReadHeader(draft)
+	parsed, err := message.Read(draft)
 	if err != nil {
 		return nil, fmt.Errorf("read a draft: %w", err)
 	}
-	return message.EditFields(draft, h, func(f message.Field) message.Field {
+	return parsed.EditFields(func(f message.Field) message.Field {
 		if strings.HasPrefix(f.Name(), draftField) {
 			return nil
 		}

@@ -137,12 +137,3 @@ func (d *Draft) writeParts(w io.Writer, h mail.Header) error {
 	}
 	return parts.Close()
 }
-
-// EditFields gives a message in which each field of its header is what edit makes of it.
-func EditFields(c Content, h Header, edit func(Field) Field) Content {
-	edited := make([]byte, 0, len(h))
-	for f := range h.Fields() {
-		edited = append(edited, edit(f)...)
-	}
-	return Join(bytes.NewReader(edited), io.NewSectionReader(c, int64(len(h)), c.Size()-int64(len(h))))
-}
