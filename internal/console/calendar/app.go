@@ -7,6 +7,7 @@ import (
 
 	"grange/internal/calendar"
 	"grange/internal/console/shell"
+	"grange/internal/identity/people"
 )
 
 //go:embed pages/*.html
@@ -30,7 +31,16 @@ func New(o Options) *App { return &App{Options: o} }
 
 // Application returns what the shell needs to serve the pages.
 func (a *App) Application() shell.Application {
-	return shell.Application{Routes: shell.Bind(routes, a.wrap), Templates: templates}
+	return shell.Application{
+		Routes: shell.Bind(routes, a.wrap), Templates: templates,
+		Prefetch: a.prefetch,
+	}
+}
+
+func (a *App) prefetch(c *shell.Request, claimed *people.Person) {
+	if a.Calendars != nil {
+		a.Calendars.Prefetch(c.Ctx, claimed)
+	}
 }
 
 // request is what the handlers get.

@@ -7,6 +7,7 @@ import (
 
 	"grange/internal/console/shell"
 	"grange/internal/console/shell/spaces"
+	"grange/internal/identity/people"
 )
 
 //go:embed pages/*.html
@@ -29,7 +30,16 @@ func New(o Options) *App { return &App{Options: o} }
 
 // Application returns what the shell needs to serve the pages.
 func (a *App) Application() shell.Application {
-	return shell.Application{Routes: shell.Bind(routes, a.wrap), Templates: templates}
+	return shell.Application{
+		Routes: shell.Bind(routes, a.wrap), Templates: templates,
+		Prefetch: a.prefetch,
+	}
+}
+
+func (a *App) prefetch(c *shell.Request, _ *people.Person) {
+	if a.Spaces.Files != nil {
+		a.Spaces.Files.Prefetch(c.Ctx, c.HTTP.PathValue("bucket"))
+	}
 }
 
 // request is what the handlers get.

@@ -3,6 +3,8 @@ package shell
 import (
 	"html/template"
 	"io/fs"
+
+	"grange/internal/identity/people"
 )
 
 // Application is what one part of the console adds to the shell.
@@ -13,6 +15,10 @@ type Application struct {
 	Templates fs.FS
 	// Functions returns further template functions for a language; nil: there are none.
 	Functions func(*Language) template.FuncMap
+	// Prefetch starts the barriers that the application's pages will need, while the session is still being checked
+	// (see package barrier). claimed is whom the cookie names: nothing may be decided on her. An application that sets
+	// it also has its forms share barriers, so it must not read what another node changes on its behalf.
+	Prefetch func(c *Request, claimed *people.Person)
 	// Explain maps an error of the application's services to an HTTP status and a translated message, or returns status
 	// 0 for any other error. It is asked about the errors of all applications. An error with status 500 is logged.
 	// nil: there are no such errors.

@@ -88,6 +88,9 @@ func (c *Request) serve() error {
 
 // signIn finds out who asks, and with it the language of the answer.
 func (c *Request) signIn() error {
+	if claimed := c.Browsers.Prefetch(c.Ctx, c.HTTP); claimed != nil && c.Route.prefetch != nil {
+		c.Route.prefetch(c, claimed)
+	}
 	who, one, err := c.Browsers.SignIn(c.Ctx, c.HTTP)
 	if errors.Is(err, people.ErrCodeNeeded) {
 		c.PendingSession = one

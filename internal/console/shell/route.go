@@ -4,13 +4,15 @@ import (
 	"net/http"
 	"slices"
 
+	"grange/internal/identity/people"
 	"grange/internal/store/access"
 )
 
 // AppRoute is a page, or a form of one, with what it takes to ask for it. R is the request type of its application.
 type AppRoute[R any] struct {
 	RouteRule
-	handle func(R) error
+	handle   func(R) error
+	prefetch func(*Request, *people.Person) // of its application; may be nil
 }
 
 // Route is an AppRoute that the Server can call: see Bind.
@@ -37,12 +39,13 @@ type RouteRule struct {
 
 // Page makes the route of a GET request.
 func Page[R any](path string, action access.Action, handle func(R) error) *AppRoute[R] {
-	return &AppRoute[R]{RouteRule{Method: http.MethodGet, Path: path, Action: action}, handle}
+	return &AppRoute[R]{RouteRule: RouteRule{Method: http.MethodGet, Path: path, Action: action}, handle: handle}
 }
 
 // Form makes the route of a POST request with "do" in its query.
 func Form[R any](path, do string, action access.Action, handle func(R) error) *AppRoute[R] {
-	return &AppRoute[R]{RouteRule{Method: http.MethodPost, Path: path, Form: do, Action: action}, handle}
+	rule := RouteRule{Method: http.MethodPost, Path: path, Form: do, Action: action}
+	return &AppRoute[R]{RouteRule: rule, handle: handle}
 }
 
 // ForAll makes the route public, and returns it.
@@ -82,9 +85,15 @@ func OwnData[R any](routes []*AppRoute[R]) []*AppRoute[R] {
 func Bind[R any](routes []*AppRoute[R], wrap func(*Request) R) []*Route {
 	bound := make([]*Route, len(routes))
 	for i, r := range routes {
-		bound[i] = &Route{r.RouteRule, func(c *Request) error { return r.handle(wrap(c)) }}
+		bound[i] = &Route{RouteRule: r.RouteRule, handle: func(c *Request) error { return r.handle(wrap(c)) }}
 	}
 	return bound
+}
+
+// sharesBarriers reports whether all reads of a request cross one barrier. An upload does not, since it checks the
+// session again at its end.
+func (r *AppRoute[R]) sharesBarriers() bool {
+	return r != nil && !r.Streams && (r.Method == http.MethodGet || r.prefetch != nil)
 }
 
 // Name is the route's label in logs and metrics, such as "POST /groups/{group}?do=add"; "" for nil.

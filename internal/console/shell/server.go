@@ -15,6 +15,7 @@ import (
 	"grange/internal/identity/auth"
 	"grange/internal/identity/people"
 	"grange/internal/lib/admission"
+	"grange/internal/lib/barrier"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/quorum"
 	"grange/internal/lib/trace"
@@ -124,6 +125,9 @@ func New(o Options) (*Server, error) {
 	}
 	for _, app := range o.Apps {
 		s.routes = append(s.routes, app.Routes...)
+		for _, r := range app.Routes {
+			r.prefetch = app.Prefetch
+		}
 	}
 	s.contentRoutes = []*Route{Page("(content)", "", serveContent).ForAll()}
 	s.mux = s.newMux()
@@ -169,6 +173,11 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, among []*Route) {
 	ctx, span := s.o.Tracer.Begin(r.Context(), "console")
 	to := choose(among, r)
 	ctx = quorum.WithAccess(ctx, s.accessOf(r, to))
+	if to.sharesBarriers() {
+		var end func()
+		ctx, end = barrier.Share(ctx)
+		defer end()
+	}
 	c := &Request{
 		Environment: &s.env, server: s, Ctx: ctx, HTTP: r, Writer: &exchange.Answer{ResponseWriter: w},
 		ID: exchange.NewID(), Route: to, Principal: access.Anonymous,

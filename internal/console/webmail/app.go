@@ -8,6 +8,7 @@ import (
 
 	"grange/internal/console/shell"
 	"grange/internal/console/shell/spaces"
+	"grange/internal/identity/people"
 	"grange/internal/lib/admission"
 	"grange/internal/lib/spool"
 	"grange/internal/mail/mailbox"
@@ -54,7 +55,16 @@ func New(o Options) *App {
 
 // Application returns what the shell needs to serve the pages.
 func (a *App) Application() shell.Application {
-	return shell.Application{Routes: shell.Bind(routes, a.wrap), Templates: templates}
+	return shell.Application{
+		Routes: shell.Bind(routes, a.wrap), Templates: templates,
+		Prefetch: a.prefetch,
+	}
+}
+
+func (a *App) prefetch(c *shell.Request, claimed *people.Person) {
+	if a.Mail != nil {
+		a.Mail.Mailboxes.PrefetchFor(c.Ctx, claimed)
+	}
 }
 
 // request is what the handlers get.

@@ -38,6 +38,15 @@ func (b *Browsers) name(cookie string) string {
 	return cookie
 }
 
+// Prefetch is people.People.PrefetchSession for the cookie of a request.
+func (b *Browsers) Prefetch(ctx context.Context, r *http.Request) (claimed *people.Person) {
+	cookie, err := r.Cookie(b.name(sessionCookie))
+	if err != nil {
+		return nil
+	}
+	return b.People.PrefetchSession(ctx, cookie.Value)
+}
+
 // SignIn says who sent a request, access.Anonymous if nobody has logged in, and gives the session. The error is
 // people.ErrCodeNeeded, beside the session, while a second factor is missing. A cookie that holds no more is as none.
 func (b *Browsers) SignIn(ctx context.Context, r *http.Request) (*access.Principal, *people.Session, error) {

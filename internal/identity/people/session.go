@@ -176,6 +176,22 @@ func (s *People) Session(ctx context.Context, token string) (*Session, error) {
 	})
 }
 
+// PrefetchSession starts the barriers that checking a token will need (see store.Store.Prefetch). It returns the person
+// whom the token claims to be, unchecked and as this node remembers her, so that the caller can prefetch her data too;
+// nil if prefetching does not pay.
+func (s *People) PrefetchSession(ctx context.Context, token string) *Person {
+	personID, _, _ := strings.Cut(token, ".")
+	if !isID(personID) || !s.o.Store.PrefetchPays(ctx) {
+		return nil
+	}
+	claimed, err := loadPerson(s.o.Catalog.View(), personID)
+	if err != nil {
+		return nil
+	}
+	s.o.Store.Prefetch(ctx, Bucket)
+	return claimed
+}
+
 // using finds a session for a request that comes by it, and notes that it is used.
 func (s *People) using(ctx context.Context, find func(*store.Store) (*Session, error)) (*Session, error) {
 	// A session that holds was read in an index, so that this node may go by what it remembers of the catalog.

@@ -195,7 +195,7 @@ func (s *session) Data(r io.Reader) error {
 		if s.Mode != Submission {
 			return outcome(s.MTA.Receive(ctx, t.Envelope, f))
 		}
-		if err := holds(ctx, t.login); err != nil {
+		if err := holds(barrier.Unshared(ctx), t.login); err != nil { // it may have been revoked since MAIL
 			return err
 		}
 		return outcome(s.MTA.Submit(ctx, t.member, t.From, t.To, f))
