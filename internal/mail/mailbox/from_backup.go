@@ -15,7 +15,6 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/object"
-	"grange/internal/lib/id"
 	"grange/internal/mail/message"
 	"grange/internal/store"
 )
@@ -38,9 +37,8 @@ type Backup struct {
 
 // OpenBackup reads the index of a mailbox from such a store.
 func OpenBackup(ctx context.Context, from *store.Store, b *catalog.Bucket) (*Backup, error) {
-	s := &Service{ // it only reads
-		o: Options{Store: from}, accounts: map[id.Bucket]*account{}, committer: newCommitter(), closed: true,
-	}
+	s := New(Options{Store: from})
+	s.Close() // a closed service still reads, but starts no maintenance
 	source := s.handleOf(b)
 	x, err := source.current(ctx)
 	if err != nil {
