@@ -38,7 +38,7 @@ linters:
           deny:
             - { pkg: go.opentelemetry.io, desc: "use package trace: OpenTelemetry is behind it" }
         pebble-stays-in-its-places:
-          files: ["**", "!**/internal/lib/kv/**", "!**/internal/cluster/block/disk/**",
+          files: ["**", "!**/internal/lib/kv/**", "!**/internal/cluster/block/disk/**", "!**/internal/lib/pebblesched/**",
             "!**/internal/node/**", "!**/internal/cluster/diskspace/**", "!**/internal/lib/ballast/**", "!$test"]
           deny:
             - { pkg: github.com/cockroachdb/pebble, desc: "use package kv: Pebble is behind it" }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"maps"
 	"slices"
-	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -29,6 +28,8 @@ type Pulse struct {
 
 // pulseSlackTicks is how late a pulse may be before the ordinary messages take over.
 const pulseSlackTicks = 2
+
+const nanosPerMilli = 1_000_000
 
 // pulseContext marks the heartbeat that stands for a pulse inside raft, so that raft's answer can be dropped.
 var pulseContext = []byte("pulse")
@@ -86,7 +87,7 @@ func (g *Group) pulseFollower(r id.Replica, number uint64) {
 		// The member counts from its asking, which was before heardAt.
 		hold := min(int64(g.lease.expiry-f.heardAt), g.cfg.Leases.Hold)
 		g.noteGrant(r, f.heardAt, hold)
-		p.HoldMillis, p.Stable = uint64(hold/int64(time.Millisecond)), g.gate.stable
+		p.HoldMillis, p.Stable = uint64(hold/nanosPerMilli), g.gate.stable
 		f.asks = false
 	}
 	g.send(Message{To: r, Pulse: p})
@@ -128,12 +129,12 @@ func (g *Group) stepLeaderPulse(from id.Replica, p *Pulse) error {
 	g.refresh()
 	s := &g.pulses
 	s.heard, s.heardTerm, s.freshUntil = p.Number, g.term, g.nextPulseDue()
-	if p.HoldMillis == 0 || p.HoldMillis > uint64(g.cfg.Leases.Hold)/uint64(time.Millisecond) {
+	if p.HoldMillis == 0 || p.HoldMillis > uint64(g.cfg.Leases.Hold)/nanosPerMilli {
 		return nil
 	}
 	if ask, ok := find(&s.asked, p.Echo); ok {
 		g.gate.stable = max(g.gate.stable, p.Stable)
-		g.holdLease(ask, p.HoldMillis*uint64(time.Millisecond), p.Stable)
+		g.holdLease(ask, p.HoldMillis*nanosPerMilli, p.Stable)
 	}
 	return nil
 }
