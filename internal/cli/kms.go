@@ -118,7 +118,7 @@ immediately and permanently, including versions under Object Lock, whose
 metadata remains. You are asked to type the key's name.
 
 Earlier backups contain the key until they are removed; see
-docs/operate/encryption.md.`,
+docs/operate/kms.md.`,
 	}
 	c.Flags().StringVar(&confirmed, "confirm", "", "confirm with the key's `NAME` instead of a prompt")
 	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
