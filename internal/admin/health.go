@@ -3,6 +3,8 @@ package admin
 import "grange/internal/ops/health"
 
 // The status types belong to package health. They are part of the API, so clients find them here, too.
+//
+//nolint:revive // each type is documented where it is declared
 type (
 	Layout         = health.Layout
 	Route          = health.Route
