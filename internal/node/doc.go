@@ -1,4 +1,5 @@
-// Package node puts a node together from its parts, runs it, and stops it. It holds no logic of its own.
+// Package node puts a node together from its parts, runs it, and stops it. The protocols between nodes are in
+// the packages below cluster, and the data directory in package datadir.
 //
 // [Run] takes the steps of a start in their order: the data directory is locked and says who the node is; the metadata
 // is opened; the consensus groups run and the cluster is made or met again; the block directories are opened; the
