@@ -104,6 +104,7 @@ async function firstFiles(page) {
   await look(page, "folder");
   await page.emulateMedia({ colorScheme: "light" });
   await page.setViewportSize({ width: 1040, height: 750 });
+  for (const app of ["/mail", "/calendar", "/files"]) await page.locator(`#menu a[href="${app}"]`).waitFor();
   if (pictures) await page.screenshot({ path: path.join(pictures, "console.png") }); // for the README
   for (const [name, loaded] of [
     ["The barn", () => document.querySelector("img.preview")?.naturalWidth > 0],

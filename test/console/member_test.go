@@ -17,7 +17,10 @@ import (
 // A member sends, finds, shares and restores files, publishes a site and makes a key, on three real nodes. The one that
 // her browser talks to is killed in the middle of an upload. With -console.full that is 5,000 files and one of 5 GB.
 func TestMemberKeepsHerFilesWhileANodeIsKilled(t *testing.T) {
-	browse(t, "member.js", newCluster(t))
+	c := newCluster(t)
+	c.grange("mail", "domain", "add", "barn.example") // so that the menu in the README's picture is complete
+	c.grange("mail", "address", "add", "bob@barn.example", "--person", "bob")
+	browse(t, "member.js", c)
 }
 
 // "make run" ends with a link, and whoever follows it has a file up and down again a few clicks later.

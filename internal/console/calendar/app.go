@@ -3,11 +3,14 @@ package calendar
 
 import (
 	"embed"
+	"errors"
+	"net/http"
 	"slices"
 
 	"grange/internal/calendar"
 	"grange/internal/console/shell"
 	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
 )
 
 //go:embed pages/*.html
@@ -32,8 +35,7 @@ func New(o Options) *App { return &App{Options: o} }
 // Application returns what the shell needs to serve the pages.
 func (a *App) Application() shell.Application {
 	return shell.Application{
-		Routes: shell.Bind(routes, a.wrap), Templates: templates,
-		Prefetch: a.prefetch,
+		Routes: shell.Bind(routes, a.wrap), Templates: templates, Explain: explain, Prefetch: a.prefetch,
 	}
 }
 
@@ -54,3 +56,12 @@ type route = shell.AppRoute[*request]
 func (a *App) wrap(c *shell.Request) *request { return &request{Request: c, app: a} }
 
 var routes = shell.OwnData(slices.Concat(calendarRoutes, contactRoutes))
+
+// explain shows the form again if a right to a collection is missing, since the form chooses the collection.
+func explain(c *shell.Request, err error) (status int, text string) {
+	e, ok := errors.AsType[*phrase.Error](err)
+	if !ok || !errors.Is(e, calendar.ErrDenied) {
+		return 0, ""
+	}
+	return http.StatusUnprocessableEntity, e.In(c.Language.Phrases())
+}

@@ -34,12 +34,13 @@ func serveContent(c *Request) error {
 // Disposition is whether a browser shows a content or saves it (RFC 6266).
 type Disposition string
 
+// The dispositions.
 const (
 	Inline     Disposition = "inline"
 	Attachment Disposition = "attachment"
 )
 
-// FilePreview is how a file is shown.
+// FilePreview says how a page can show a file.
 type FilePreview struct {
 	Kind      string // as the templates and the style sheet call it
 	MediaType string // "": it is not shown
@@ -48,11 +49,12 @@ type FilePreview struct {
 // maxTextPreviewBytes is the longest text that is shown, in bytes.
 const maxTextPreviewBytes = 2 << 20
 
+// Fits tells whether a file of this kind and of size bytes is shown.
 func (p FilePreview) Fits(size int64) bool {
 	return p.MediaType != "" && (p.Kind != "text" || size <= maxTextPreviewBytes)
 }
 
-// PreviewOf goes by the name of a file alone.
+// PreviewOf chooses the preview by the file name's extension, never by a media type that a member has set.
 func PreviewOf(name string) FilePreview {
 	if name == "" || strings.HasSuffix(name, "/") {
 		return FilePreview{Kind: "folder"}
@@ -86,7 +88,7 @@ func PreviewOf(name string) FilePreview {
 	}
 }
 
-// AllowPreviews lets this page show contents.
+// AllowPreviews lets this page load images, media and frames from the content origin.
 func (c *Request) AllowPreviews() {
 	const name = "Content-Security-Policy"
 	from := c.ContentURL
@@ -94,12 +96,13 @@ func (c *Request) AllowPreviews() {
 	c.Writer.Header().Set(name, policy+"; media-src "+from+"; frame-src "+from)
 }
 
-// HasContents tells whether a request is for the origin of contents, where nothing else may be served.
+// HasContents tells whether a request is for the content origin, where nothing else may be served.
 func (s *Server) HasContents(r *http.Request) bool {
 	return strings.EqualFold(strings.TrimSuffix((&url.URL{Host: r.Host}).Hostname(), "."), s.contents.Hostname())
 }
 
-// DescribeContent sets the header for a content that is saved under a name, or shown if the query asks for that.
+// DescribeContent sets the headers for a response of the content origin: a sandbox, and a file name to save under. The
+// content is shown instead if the query has as=inline and the preview has a media type.
 func (c *Request) DescribeContent(name string, p FilePreview) {
 	d, mediaType := Attachment, "application/octet-stream"
 	policy := "default-src 'none'; style-src 'unsafe-inline'; img-src data:"
@@ -118,10 +121,11 @@ func (c *Request) DescribeContent(name string, p FilePreview) {
 	h.Set("Content-Disposition", cmp.Or(mime.FormatMediaType(string(d), map[string]string{"filename": name}), string(d)))
 }
 
-// ContentIdleTimeout is how long a browser may take nothing. One that has paused a film asks again for the rest.
+// ContentIdleTimeout is how long a download may stall. A browser that has paused a video asks again for the rest.
 const ContentIdleTimeout = time.Minute
 
-// PrepareRange sets the header for the part of a content that is asked for. If no bytes are wanted, it answers.
+// PrepareRange evaluates If-Match and Range for a version, sets the headers, and returns the bytes to send. wanted is
+// false if it has written the response itself: for HEAD, 412 and 416.
 func (c *Request) PrepareRange(v *object.Version) (span content.Span, wanted bool) {
 	h := c.Writer.Header()
 	h.Set("ETag", `"`+v.ETag+`"`)

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 
-	"grange/internal/calendar"
 	"grange/internal/calendar/ical"
 	"grange/internal/calendar/vcard"
 	"grange/internal/cluster/catalog"
@@ -16,10 +15,10 @@ import (
 	"grange/internal/lib/phrase"
 	"grange/internal/lib/quorum"
 	"grange/internal/lib/spool"
-	"grange/internal/mail/mta"
 	"grange/internal/store"
 )
 
+// Errors that handlers return for 404, 403 and 400.
 var (
 	ErrNoPage    = errors.New("console: there is no such page")
 	errForeign   = errors.New("console: the form is one of another site")
@@ -29,14 +28,14 @@ var (
 	ErrNotAdmitted = errors.New("console: the program is for other groups")
 )
 
-// Refusal is a refusal by its text.
+// Refusal is an error that refuses a form: its page is shown again with status 422. The value is the key of a text.
 type Refusal string
 
 // Error implements error.
 func (s Refusal) Error() string { return "console: refused: " + string(s) }
 
-// Explain says what an error means to who asks: the one place where errors become words. known is false for those that
-// are our own business.
+// Explain maps an error to an HTTP status and a translated message, and may set Retry-After. known is false for an
+// internal error, whose message tells the requester nothing about it.
 func (c *Request) Explain(err error) (status int, text string, known bool) {
 	if errors.Is(err, quorum.ErrNoMajority) {
 		c.Writer.Header().Set("Retry-After", "5")
@@ -58,7 +57,7 @@ func (c *Request) Explain(err error) (status int, text string, known bool) {
 	if own, ok := errors.AsType[Refusal](err); ok {
 		return http.StatusUnprocessableEntity, c.Language.Say(string(own)), true
 	}
-	if e, ok := errors.AsType[*phrase.Error](mta.UserError(err)); ok {
+	if e, ok := errors.AsType[*phrase.Error](err); ok {
 		return statusOfRefusal(e), e.In(c.Language.Phrases()), true
 	}
 	for _, row := range plainErrors {
@@ -76,8 +75,6 @@ func (c *Request) Explain(err error) (status int, text string, known bool) {
 // statusOfRefusal is the HTTP status for a service's error. With 422 the form is shown again.
 func statusOfRefusal(e *phrase.Error) int {
 	switch {
-	case errors.Is(e, calendar.ErrDenied), errors.Is(e, mta.ErrNotFound): // both are about what was typed
-		return http.StatusUnprocessableEntity
 	case e.Kind == phrase.NotFound:
 		return http.StatusNotFound
 	case e.Kind == phrase.Denied:
@@ -166,5 +163,5 @@ func (c *Request) fail(err error) {
 	}
 }
 
-// ErrBody reports a body that did not come to its end.
+// ErrBody reports a request body that did not come to its end.
 var ErrBody = errors.New("console: the body broke off")

@@ -12,6 +12,7 @@ import (
 // pass that says nothing, as from an old browser or through a proxy that drops headers. Such a one needs a token that
 // only our pages know.
 
+// TokenField names the hidden field that has the token.
 const TokenField = "form-token"
 
 // formToken follows from the secret of the session, so all nodes know it, and it ends with that.

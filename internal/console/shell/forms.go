@@ -16,11 +16,7 @@ import (
 	"grange/internal/netx/content"
 )
 
-// TextField is what was typed into a field of several.
-func (c *Request) TextField(name string) string {
-	return strings.TrimSpace(strings.ReplaceAll(c.Field(name), "\r", ""))
-}
-
+// Limits of a form that does not stream.
 const (
 	MaxFormBytes = 64 << 10 // bytes; what a device answers for a passkey takes a few KB
 	formIdle     = 30 * time.Second
@@ -48,14 +44,16 @@ func (c *Request) readForm() error {
 	return nil
 }
 
+// Field returns a field of the posted form, or "".
 func (c *Request) Field(name string) string { return c.HTTP.PostForm.Get(name) }
 
+// Gigabyte is the unit in which forms ask for sizes, in bytes.
 const Gigabyte = 1e9
 
 // zoneCookie is the time zone of the browser, which calendar.js tells.
 const zoneCookie = "grange-zone"
 
-// TimeZone is that in which a form was shown, else that of the browser, else UTC.
+// TimeZone returns the time zone in which the form was shown, else the browser's, else UTC.
 func (c *Request) TimeZone() *time.Location {
 	name := c.Field("zone")
 	if told, err := c.HTTP.Cookie(zoneCookie); err == nil {
@@ -67,9 +65,10 @@ func (c *Request) TimeZone() *time.Location {
 	return time.UTC
 }
 
+// Param returns a parameter of the query, or "".
 func (c *Request) Param(name string) string { return c.HTTP.URL.Query().Get(name) }
 
-// ConfirmName refuses a step that cannot be undone, unless a field repeats the name of what it is about.
+// ConfirmName guards a step that cannot be undone: it returns a Refusal unless a field repeats a name.
 func (c *Request) ConfirmName(field, name string) error {
 	if strings.TrimSpace(c.Field(field)) != strings.TrimSpace(name) {
 		c.InvalidField = field
@@ -78,9 +77,7 @@ func (c *Request) ConfirmName(field, name string) error {
 	return nil
 }
 
-func (c *Request) TrimmedField(field string) string { return strings.TrimSpace(c.Field(field)) }
-
-// ParseUint32 is 0 for what is no number.
+// ParseUint32 parses a decimal number. It returns 0 for any other text.
 func ParseUint32(text string) uint32 {
 	n, err := strconv.ParseUint(text, 10, 32)
 	if err != nil {
@@ -89,10 +86,18 @@ func ParseUint32(text string) uint32 {
 	return uint32(n)
 }
 
-// OffsetParam is a number of the query that counts letters or parts.
+// OffsetParam returns a parameter of the query that is a count or a position in a list; 0 if it is no number.
 func (c *Request) OffsetParam(name string) int {
 	return int(min(ParseUint32(c.Param(name)), maxOffset))
 }
 
 // maxOffset bounds OffsetParam. No list has more entries.
 const maxOffset = 500_000
+
+// TrimmedField is Field without white space at its ends.
+func (c *Request) TrimmedField(field string) string { return strings.TrimSpace(c.Field(field)) }
+
+// TextField returns a field that may have several lines, trimmed and without carriage returns.
+func (c *Request) TextField(name string) string {
+	return strings.TrimSpace(strings.ReplaceAll(c.Field(name), "\r", ""))
+}

@@ -21,32 +21,10 @@ import (
 	"grange/internal/lib/phrase"
 )
 
-// Phrases is this language for what nodes say about the cluster.
-func (l *Language) Phrases() phrase.Language {
-	return phrase.Language{Texts: l.texts, Bytes: l.Size, Day: l.Day, Count: func(n int64) string {
-		if l.Say("decimal") == "," {
-			return strings.ReplaceAll(humanize.Comma(n), ",", "\u202f")
-		}
-		return humanize.Comma(n)
-	}}
-}
-
-// PhraseLanguage is that of a code for phrases outside the pages, if there is a file for it.
-func PhraseLanguage(code string) (phrase.Language, bool) {
-	if code == "en" {
-		return phrase.English(), true
-	}
-	load, ok := catalogs[code]
-	if !ok {
-		return phrase.Language{}, false
-	}
-	return (&Language{Code: code, texts: load()}).Phrases(), true
-}
-
 //go:embed pages/*.html
 var pageFiles embed.FS
 
-// Language is all words of the pages, and the pages in them.
+// Language is the texts of one language, and all templates parsed with them.
 type Language struct {
 	Code  string // as browsers name it
 	texts *i18n.Catalog
@@ -56,7 +34,7 @@ type Language struct {
 // Name is what the language calls itself.
 func (l *Language) Name() string { return l.texts.Text("language") }
 
-// LanguageSet are those that there is a file for. The first is for people whose own one is missing.
+// LanguageSet has all languages that there is a catalog for. The first is the fallback.
 type LanguageSet struct{ All []*Language }
 
 // LoadLanguages returns every language, with the templates of the shell and of some applications parsed in it. It
@@ -130,7 +108,7 @@ func (ls LanguageSet) of(r *http.Request, p *people.Person, cookie string) *Lang
 	return ls.All[0]
 }
 
-// Find is nil for one that there is no file for. Countries make no difference.
+// Find returns the language of a code such as "fr" or "fr-CH", or nil.
 func (ls LanguageSet) Find(code string) *Language {
 	code, _, _ = strings.Cut(strings.ToLower(code), "-")
 	for _, l := range ls.All {
@@ -141,7 +119,7 @@ func (ls LanguageSet) Find(code string) *Language {
 	return nil
 }
 
-// Say gives a text, with values in the places {1}, {2} and so on.
+// Say returns the text of a key, with values in the places {1}, {2} and so on. It panics for an unknown key.
 func (l *Language) Say(key string, values ...any) string {
 	if !l.texts.Has(key) {
 		panic(fmt.Sprintf("console: there is no text %q in %s", key, l.Code))
@@ -191,7 +169,7 @@ func (l *Language) did(one audit.Entry) string {
 	return strings.TrimRight(l.Say("did."+string(one.Action), one.Name, one.Detail), ": \u00a0")
 }
 
-// Device says what a browser calls itself, in words that people know.
+// Device names the browser and the operating system of a User-Agent header.
 func (l *Language) Device(agent string) string {
 	return l.Say("device", nameIn(agent, browsers, l), nameIn(agent, systems, l))
 }
@@ -236,7 +214,7 @@ func (l *Language) functions(a *assets) template.FuncMap {
 	}
 }
 
-// SayOr is say for a key that is made of what another node tells, which may run a newer program.
+// SayOr returns the text of a key, or fallback. It is for keys that come from outside, such as from a newer node.
 func (l *Language) SayOr(key, fallback string) string { return cmp.Or(l.texts.Text(key), fallback) }
 
 // Duration writes a duration with the one unit that matters.
@@ -256,4 +234,28 @@ func (l *Language) Number(n float64) string {
 	return strings.Replace(strconv.FormatFloat(math.Round(n*scale)/scale, 'f', -1, 64), ".", l.Say("decimal"), 1)
 }
 
+// Milliseconds writes a time that is given in seconds.
 func (l *Language) Milliseconds(seconds float64) string { return l.Number(seconds*1000) + "\u00a0ms" }
+
+// Phrases returns this language for translating the phrases of services and nodes.
+func (l *Language) Phrases() phrase.Language {
+	return phrase.Language{Texts: l.texts, Bytes: l.Size, Day: l.Day, Count: func(n int64) string {
+		if l.Say("decimal") == "," {
+			return strings.ReplaceAll(humanize.Comma(n), ",", "\u202f")
+		}
+		return humanize.Comma(n)
+	}}
+}
+
+// PhraseLanguage returns Language.Phrases for a language code, without parsing templates. It reports false for an
+// unknown code.
+func PhraseLanguage(code string) (phrase.Language, bool) {
+	if code == "en" {
+		return phrase.English(), true
+	}
+	load, ok := catalogs[code]
+	if !ok {
+		return phrase.Language{}, false
+	}
+	return (&Language{Code: code, texts: load()}).Phrases(), true
+}

@@ -8,10 +8,10 @@ import (
 	"grange/internal/identity/auth"
 )
 
-// MaxNextBytes is the longest address that a login leads on to, in bytes.
+// MaxNextBytes is the length of the longest URL that a login continues at.
 const MaxNextBytes = 4000
 
-// NextPage is where a login leads on to: a path of this origin, whatever a link to the login says.
+// NextPage returns next if it is a path of this origin, else "/account". It prevents open redirects after a login.
 func NextPage(next string) string {
 	if !isPath(next) {
 		return "/account"

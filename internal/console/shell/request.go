@@ -49,11 +49,6 @@ type Request struct {
 	permitted bool // all checks of the route have passed; no handler runs before that
 }
 
-// May tells whether who asks may do something about a person, or with nobody in particular.
-func (c *Request) May(action access.Action, personID string) bool {
-	return access.Decide(access.Request{Who: c.Principal, Action: action, Person: personID, Now: c.Now()}).Allowed
-}
-
 func (c *Request) serve() error {
 	if c.Route == nil {
 		return ErrNoPage
@@ -108,7 +103,7 @@ func (c *Request) chooseLanguage() {
 	c.Language = c.Languages.of(c.HTTP, c.Person(), c.cookieName(languageCookie))
 }
 
-// Person is who has logged in; nil: nobody.
+// Person returns the person who has logged in, or nil.
 func (c *Request) Person() *people.Person {
 	if c.Session == nil {
 		return nil
@@ -116,15 +111,16 @@ func (c *Request) Person() *people.Person {
 	return c.Session.Person
 }
 
-// Actor is who asks, for the journal.
+// Actor returns the requester and her address, for the audit log. It must not be called without a session.
 func (c *Request) Actor() people.Actor {
 	p := c.Person()
 	return people.Actor{Person: p.ID, Name: p.Name, Address: c.Browsers.Attempt(c.HTTP).Client.String()}
 }
 
-// FreshLoginAge is how long after a login somebody may change by what she logs in.
+// FreshLoginAge is how long after a login a person may change credentials and grant rights without logging in again.
 const FreshLoginAge = 10 * time.Minute
 
+// LoginIsOld tells whether the session is older than FreshLoginAge. It must not be called without a session.
 func (c *Request) LoginIsOld() bool { return c.Now().Sub(c.Session.Began) > FreshLoginAge }
 
 // permit decides whether who asks may have the page. If not, it can be that a login helps, to which it leads then.
@@ -154,7 +150,8 @@ func (c *Request) permit() (answered bool, err error) {
 	return false, nil
 }
 
-// AskLogin leads to the login, and from there back to the page.
+// AskLogin redirects to the login, and from there back to this page. again is "again" to ask somebody who is logged in
+// for her credentials once more, else "".
 func (c *Request) AskLogin(again string) error {
 	q := url.Values{"next": {c.HTTP.URL.Path}}
 	if c.HTTP.Method == http.MethodGet {
@@ -164,4 +161,9 @@ func (c *Request) AskLogin(again string) error {
 		q.Set(again, "1")
 	}
 	return c.Redirect("/login?" + q.Encode())
+}
+
+// May tells whether the requester has a permission about a person, or with "" about nobody in particular.
+func (c *Request) May(action access.Action, personID string) bool {
+	return access.Decide(access.Request{Who: c.Principal, Action: action, Person: personID, Now: c.Now()}).Allowed
 }

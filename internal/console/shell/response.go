@@ -26,12 +26,12 @@ func securityHeaders(h http.Header) {
 	h.Set("Cache-Control", "no-store")
 }
 
-// Show answers with a page.
+// Show renders a template in the layout, and sends it. The template finds data as .Data.
 func (c *Request) Show(name string, data any) error {
 	return c.render(&View{Request: c, Page: name, Data: data})
 }
 
-// ShowOnce is show for a secret that is shown this one time.
+// ShowOnce is Show for a secret that cannot be shown again. The page has no menu.
 func (c *Request) ShowOnce(name string, data any) error {
 	return c.render(&View{Request: c, Page: name, Data: data, Once: true})
 }
@@ -51,6 +51,7 @@ func (c *Request) render(v *View) error {
 	return c.Send("text/html; charset=utf-8", c.withTokens(whole.Bytes()))
 }
 
+// Send writes the response, with a body of a media type. It returns nil, also if the browser has left.
 func (c *Request) Send(kind string, body []byte) error {
 	h := c.Writer.Header()
 	h.Set("Content-Type", kind)
@@ -65,14 +66,14 @@ func (c *Request) Send(kind string, body []byte) error {
 	return nil
 }
 
-// Redirect has the browser ask for another page.
+// Redirect answers with 303 See Other. It returns nil.
 func (c *Request) Redirect(path string) error {
 	c.Writer.Header().Set("Location", path)
 	c.Writer.WriteHeader(http.StatusSeeOther)
 	return nil
 }
 
-// Done leads to a page that says what was done.
+// Done redirects to a page, which then shows the text "done." + what.
 func (c *Request) Done(what, path string) error {
 	c.setCookie(doneCookie, what, 60)
 	return c.Redirect(path)
@@ -98,10 +99,10 @@ func (c *Request) setCookie(name, value string, age int) {
 	})
 }
 
-// CeilSeconds rounds up, so that who waits that long has waited long enough.
+// CeilSeconds rounds a duration up to seconds, as Retry-After needs it.
 func CeilSeconds(d time.Duration) int { return int((d + time.Second - 1) / time.Second) }
 
-// Saved leads on, unless there is an error.
+// Saved returns err if there is one. Otherwise it redirects to next, which confirms that the change is saved.
 func (c *Request) Saved(next string, err error) error {
 	if err != nil {
 		return err
@@ -109,7 +110,8 @@ func (c *Request) Saved(next string, err error) error {
 	return c.Done("saved", next)
 }
 
-// SendDownload has the browser save what is written. If that fails half-way, the browser sees it.
+// SendDownload streams what write writes as an attachment. An error before the first byte is returned; a later one is
+// logged and cuts the connection, so that the browser does not keep half a file.
 func (c *Request) SendDownload(name, mediaType string, write func(io.Writer) error) error {
 	h := c.Writer.Header()
 	h.Set("Content-Type", mediaType)
@@ -128,10 +130,10 @@ func (c *Request) SendDownload(name, mediaType string, write func(io.Writer) err
 	return nil
 }
 
-// WantsJSON tells whether a module of ours asks, which takes JSON.
+// WantsJSON tells whether the request accepts only JSON, as those of the console's scripts do.
 func (c *Request) WantsJSON() bool { return c.HTTP.Header.Get("Accept") == "application/json" }
 
-// SendJSON answers a module, unless there is an error.
+// SendJSON returns err if there is one. Otherwise it sends answer as JSON.
 func (c *Request) SendJSON(answer any, err error) error {
 	if err != nil {
 		return err

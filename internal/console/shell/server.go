@@ -99,7 +99,7 @@ func New(o Options) (*Server, error) {
 	if o.ContentHost == "" || o.ContentHost == u.Hostname() {
 		return nil, fmt.Errorf("console: files need another host name than the pages at %s", o.URL)
 	}
-	o.MaxRequests = cmp.Or(o.MaxRequests, DefaultMaxRequests)
+	o.MaxRequests = cmp.Or(o.MaxRequests, 256)
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -134,16 +134,13 @@ func New(o Options) (*Server, error) {
 	return s, nil
 }
 
-// DefaultMaxRequests is the default of Options.MaxRequests.
-const DefaultMaxRequests = 256
-
 // Events tell what happens. A nil function is not called.
 type Events struct {
 	// RequestEnded is called when the answer was given, or broken off.
 	RequestEnded func(RequestEnd)
 }
 
-// RequestEnd is what a request came to.
+// RequestEnd describes a request that has ended.
 type RequestEnd struct {
 	ID       string
 	Page     string // see AppRoute.Name; "" if there is none
@@ -155,7 +152,7 @@ type RequestEnd struct {
 // formMemory is for the bodies of all requests together, in bytes.
 const formMemory = 16 << 20
 
-// transferMemory is for the plans of deploys, and as much for the directories of archives, in bytes.
+// transferMemory is for the plans of deploys, and as much for the directories of two archives, in bytes.
 const transferMemory = 32 << 20
 
 // ServeHTTP implements http.Handler.

@@ -6,31 +6,13 @@ import (
 	"grange/internal/identity/people"
 )
 
-// Purposes are those that the association has programs for, in their order.
-func (c *Request) Purposes() (all []people.Purpose) {
-	for _, p := range people.Purposes {
-		if len(c.server.o.Programs[p]) > 0 {
-			all = append(all, p)
-		}
-	}
-	return all
-}
-
-// ClientSettings are what who asks enters in a program.
-func (c *Request) ClientSettings(purpose people.Purpose) (all []ClientSetting) {
-	for _, s := range c.server.o.Programs[purpose] {
-		all = append(all, ClientSetting{s.Field, strings.ReplaceAll(s.Value, "{name}", c.Person().Name)})
-	}
-	return all
-}
-
-// ClientSetting is a line that somebody enters in a program.
+// ClientSetting is one value that a member enters in a mail, file or LDAP client.
 type ClientSetting struct {
 	Field SettingField
 	Value string // "{name}" stands for what the person logs in with
 }
 
-// SettingField is what programs call a setting.
+// SettingField names a ClientSetting. Its label is the text "field." + the name.
 type SettingField string
 
 // The fields.
@@ -42,3 +24,21 @@ const (
 	FieldUser     SettingField = "user"
 	FieldBase     SettingField = "base" // of names in LDAP
 )
+
+// Purposes returns the purposes of app passwords that have client settings, in the order of people.Purposes.
+func (c *Request) Purposes() (all []people.Purpose) {
+	for _, p := range people.Purposes {
+		if len(c.server.o.Programs[p]) > 0 {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// ClientSettings returns what the requester enters in a client for a purpose, with her login name filled in.
+func (c *Request) ClientSettings(purpose people.Purpose) (all []ClientSetting) {
+	for _, s := range c.server.o.Programs[purpose] {
+		all = append(all, ClientSetting{s.Field, strings.ReplaceAll(s.Value, "{name}", c.Person().Name)})
+	}
+	return all
+}

@@ -13,13 +13,49 @@ import (
 	"grange/internal/netx/content"
 )
 
-// ReceiveForm reads a multipart form of a transfer into c.field. If a file was chosen, take gets it, once; only the
-// fields that stand before it are known then.
+// maxDrainBytes is how much is read of a body that is not needed, in bytes. Browsers take no answer while they send.
+const maxDrainBytes = 8 << 20
+
+// UploadReader reads a request body or a part of one, and wraps its errors in ErrBody.
+type UploadReader struct{ io.Reader }
+
+// Read implements io.Reader.
+func (in UploadReader) Read(p []byte) (int, error) {
+	n, err := in.Reader.Read(p)
+	if err != nil && !errors.Is(err, io.EOF) {
+		err = fmt.Errorf("%w: %w", ErrBody, err)
+	}
+	return n, err
+}
+
+// ReceiveBody passes the request body of a streaming route to store, with an idle timeout. It then discards a bounded
+// rest, since browsers read no response while they send.
+func (c *Request) ReceiveBody(store func(body io.Reader) error) error {
+	in := content.NewIncoming(http.NewResponseController(c.Writer), formIdle)
+	body := UploadReader{in.From(c.HTTP.Body)}
+	err := store(body)
+	if !errors.Is(err, ErrBody) {
+		_, _ = io.CopyN(io.Discard, body, maxDrainBytes)
+	}
+	return err
+}
+
+// ReceiveParts is ReceiveBody for multipart/form-data. Another media type is ErrForm.
+func (c *Request) ReceiveParts(store func(*multipart.Reader) error) error {
+	_, params, err := mime.ParseMediaType(c.HTTP.Header.Get("Content-Type"))
+	if err != nil || params["boundary"] == "" {
+		return ErrForm
+	}
+	return c.ReceiveBody(func(body io.Reader) error { return store(multipart.NewReader(body, params["boundary"])) })
+}
+
+// ReceiveForm reads a multipart form on a streaming route, for Field. If a file was chosen, take gets it; only the
+// fields before the file are known then. A second file is ErrForm.
 func (c *Request) ReceiveForm(take func(name string, file io.Reader) error) error {
 	return c.ReceiveLongForm(MaxFormBytes, take)
 }
 
-// ReceiveLongForm is receiveForm with room for so many bytes of fields.
+// ReceiveLongForm is ReceiveForm with a limit of room bytes for all fields.
 func (c *Request) ReceiveLongForm(room int64, take func(name string, file io.Reader) error) error {
 	const fieldsMax = 1000
 	c.HTTP.PostForm = url.Values{}
@@ -49,7 +85,8 @@ func (c *Request) ReceiveLongForm(room int64, take func(name string, file io.Rea
 	})
 }
 
-// ReceiveFile reads the file of a form into memory. Of one that has more than so many bytes it reads one more.
+// ReceiveFile reads the file of a multipart form into memory, within the budget. Of a file with more than most bytes,
+// use gets most+1, so that it can refuse it.
 func (c *Request) ReceiveFile(most int64, use func(data []byte) error) error {
 	var data []byte
 	err := c.ReceiveForm(func(_ string, file io.Reader) (err error) {
@@ -60,39 +97,4 @@ func (c *Request) ReceiveFile(most int64, use func(data []byte) error) error {
 		return err
 	}
 	return use(data)
-}
-
-// maxDrainBytes is how much is read of a body that is not needed, in bytes. Browsers take no answer while they send.
-const maxDrainBytes = 8 << 20
-
-// UploadReader is the body of a transfer, whose errors are the client's.
-type UploadReader struct{ io.Reader }
-
-// Read implements io.Reader.
-func (in UploadReader) Read(p []byte) (int, error) {
-	n, err := in.Reader.Read(p)
-	if err != nil && !errors.Is(err, io.EOF) {
-		err = fmt.Errorf("%w: %w", ErrBody, err)
-	}
-	return n, err
-}
-
-// ReceiveBody gives the body of a transfer to who stores it.
-func (c *Request) ReceiveBody(store func(body io.Reader) error) error {
-	in := content.NewIncoming(http.NewResponseController(c.Writer), formIdle)
-	body := UploadReader{in.From(c.HTTP.Body)}
-	err := store(body)
-	if !errors.Is(err, ErrBody) {
-		_, _ = io.CopyN(io.Discard, body, maxDrainBytes)
-	}
-	return err
-}
-
-// ReceiveParts is receive for multipart/form-data.
-func (c *Request) ReceiveParts(store func(*multipart.Reader) error) error {
-	_, params, err := mime.ParseMediaType(c.HTTP.Header.Get("Content-Type"))
-	if err != nil || params["boundary"] == "" {
-		return ErrForm
-	}
-	return c.ReceiveBody(func(body io.Reader) error { return store(multipart.NewReader(body, params["boundary"])) })
 }

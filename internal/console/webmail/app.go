@@ -4,17 +4,21 @@ package webmail
 import (
 	"archive/zip"
 	"embed"
+	"errors"
 	"math"
+	"net/http"
 
 	"grange/internal/console/shell"
 	"grange/internal/console/shell/spaces"
 	"grange/internal/identity/people"
 	"grange/internal/lib/admission"
+	"grange/internal/lib/phrase"
 	"grange/internal/lib/spool"
 	"grange/internal/mail/mailbox"
 	"grange/internal/mail/mailbox/migrate"
 	"grange/internal/mail/message"
 	"grange/internal/mail/mta"
+	"grange/internal/mail/mta/dsn"
 )
 
 //go:embed pages/*.html
@@ -56,8 +60,7 @@ func New(o Options) *App {
 // Application returns what the shell needs to serve the pages.
 func (a *App) Application() shell.Application {
 	return shell.Application{
-		Routes: shell.Bind(routes, a.wrap), Templates: templates,
-		Prefetch: a.prefetch,
+		Routes: shell.Bind(routes, a.wrap), Templates: templates, Explain: explain, Prefetch: a.prefetch,
 	}
 }
 
@@ -91,4 +94,14 @@ func (a *App) Export(c *shell.Request, archive *zip.Writer) error {
 	return inMail(func(c *request, d *desk) error {
 		return migrate.WriteMboxes(c.Ctx, d.All[0], archive, c.Now())
 	})(a.wrap(c))
+}
+
+// explain shows the form again if a submission was rejected, or if an address that was typed does not exist.
+func explain(c *shell.Request, err error) (status int, text string) {
+	_, rejected := errors.AsType[*dsn.Status](err)
+	e, ok := errors.AsType[*phrase.Error](mta.UserError(err))
+	if !ok || !rejected && !errors.Is(e, mta.ErrNotFound) {
+		return 0, ""
+	}
+	return http.StatusUnprocessableEntity, e.In(c.Language.Phrases())
 }

@@ -10,7 +10,7 @@ import (
 	"grange/internal/identity/people"
 )
 
-// List is grants of one person, with the page that takes the forms about them.
+// List has the grants of one person, and the path of the page that takes the forms about them.
 type List struct {
 	Path      string
 	Rows      []Row

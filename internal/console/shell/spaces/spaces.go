@@ -95,17 +95,19 @@ func (l *Location) Above() (paths []string) {
 	return paths
 }
 
-// Methods that templates use.
-
+// Name is the last element of the path, or Top.
 func (l *Location) Name() string { return l.NameOf(l.Path) }
 
+// IsFolder tells whether the path is a folder.
 func (l *Location) IsFolder() bool { return files.IsFolder(l.Path) }
 
+// KindOf is the kind of a path's preview, which chooses its icon.
 func (*Location) KindOf(path string) string { return shell.PreviewOf(path).Kind }
 
+// KeepDays is how long the trash keeps deleted files.
 func (*Location) KeepDays() int { return files.KeepDays }
 
-// Owner is somebody with her buckets, told apart.
+// Owner is a person or a group with its buckets, sorted into spaces and sites.
 type Owner struct {
 	files.Owner
 	Spaces []store.Summary
