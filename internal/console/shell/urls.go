@@ -2,12 +2,12 @@ package shell
 
 import (
 	"cmp"
+	"crypto/rand"
 	"fmt"
 	"html"
 	"net/url"
 	"strings"
 
-	"grange/internal/calendar"
 	"grange/internal/lib/phrase"
 )
 
@@ -16,7 +16,7 @@ func Slug(title string) string {
 	words := strings.FieldsFunc(phrase.Fold(title), func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < '0' || r > '9')
 	})
-	return cmp.Or(fmt.Sprintf("%.30s", strings.Join(words, "-")), calendar.NewID()[:8])
+	return cmp.Or(fmt.Sprintf("%.30s", strings.Join(words, "-")), strings.ToLower(rand.Text()[:8]))
 }
 
 // Paginate returns at most most elements from the index from on, and the index of the next page; 0: there is none.
