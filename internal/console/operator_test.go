@@ -64,7 +64,7 @@ func operatorTexts(t *testing.T, texts map[string]string) (keys []string) {
 	spans := constants(t, "../ops/timeseries", "Span")
 	for prefix, values := range map[string][]string{
 		"state": of("State"), "content": of("Content"), "service": of("Service"),
-		"program": constants(t, "../admin", "ProgramState"),
+		"program": of("ProgramState"),
 		"setting": settings, "about": settings, "span": spans, "ago": spans,
 		"part": of("ServiceName"), "part-state": append(of("State"), string(admin.Off)),
 		"step": constants(t, "operator", "procedureStep"), "disk": constants(t, "../cluster/block/disk", "State")[1:],
