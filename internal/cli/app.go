@@ -10,13 +10,12 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"grange/internal/node/datadir"
-
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin"
 	"grange/internal/admin/adminclient"
 	"grange/internal/node/config"
+	"grange/internal/node/datadir"
 )
 
 // app is the command line: what all commands share.

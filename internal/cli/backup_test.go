@@ -11,9 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/node/datadir"
-
 	"grange/internal/netx/s3sign"
+	"grange/internal/node/datadir"
 )
 
 // machine is a node in a process of its own, and the shell of somebody who sits in front of it.

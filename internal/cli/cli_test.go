@@ -12,12 +12,11 @@ import (
 	"strings"
 	"testing"
 
-	"grange/internal/node/datadir"
-
 	"github.com/cockroachdb/datadriven"
 
 	"grange/internal/node"
 	"grange/internal/node/config"
+	"grange/internal/node/datadir"
 )
 
 // What differs from run to run is shown by its kind.

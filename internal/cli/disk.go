@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"io"
 
-	"grange/internal/node/datadir"
-
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin/adminclient"
+	"grange/internal/node/datadir"
 )
 
 func (a *app) diskCommand() *cobra.Command {

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"grange/internal/node/datadir"
-
 	"grange/internal/admin"
 	"grange/internal/admin/adminclient"
 	"grange/internal/cluster/block/disk"
@@ -14,6 +12,7 @@ import (
 	"grange/internal/cluster/membership"
 	"grange/internal/lib/kv"
 	"grange/internal/node/config"
+	"grange/internal/node/datadir"
 )
 
 const exitHelp = `Exit codes:

@@ -9,11 +9,10 @@ import (
 	"slices"
 	"strconv"
 
-	"grange/internal/node/datadir"
-
 	"github.com/spf13/cobra"
 
 	"grange/internal/lib/id"
+	"grange/internal/node/datadir"
 	"grange/internal/ops/inspect"
 )
 

@@ -13,14 +13,13 @@ import (
 	"os/signal"
 	"syscall"
 
-	"grange/internal/node/datadir"
-
 	"github.com/spf13/cobra"
 
 	"grange/internal/lib/handover"
 	"grange/internal/lib/textfile"
 	"grange/internal/node"
 	"grange/internal/node/config"
+	"grange/internal/node/datadir"
 )
 
 func (a *app) serverCommand() *cobra.Command {

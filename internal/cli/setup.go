@@ -10,14 +10,13 @@ import (
 	"slices"
 	"time"
 
-	"grange/internal/node/datadir"
-
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"grange/internal/admin"
 	"grange/internal/admin/adminclient"
 	"grange/internal/node/config"
+	"grange/internal/node/datadir"
 )
 
 // startTimeout is how long setup waits for a node that is starting.

@@ -25,6 +25,8 @@ var unguardedByDesign = map[string]string{
 	"web/certificates orderQueued": "guards each order",
 	"mail/mta Run":                 "the queue guards each step",
 	"mail/mta keepHouse":           "guards each round",
+	"web/upstream end":             "cancels a context",
+	"web/upstream closed":          "closes a connection",
 	"lib/worker run":               "guards each step",
 }
 

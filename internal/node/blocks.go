@@ -6,11 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"grange/internal/cluster/catalog"
-
 	"grange/internal/cluster/block"
 	"grange/internal/cluster/block/remote"
 	"grange/internal/cluster/block/replicated"
+	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/rebalance"
 	"grange/internal/cluster/repair"
 	"grange/internal/cluster/replica"

@@ -74,7 +74,8 @@ func (n *node) clusterFacts(ctx context.Context) health.ClusterFacts {
 	defer cancel()
 	s := n.members.State()
 	facts := health.ClusterFacts{
-		Epoch: s.Cluster.Epoch, Placement: s.Layout(), Layout: clusteradmin.CurrentLayout(s), Groups: membership.SortedGroups(s), Leaving: clusteradmin.Leaving(s),
+		Epoch: s.Cluster.Epoch, Placement: s.Layout(), Layout: clusteradmin.CurrentLayout(s),
+		Groups: membership.SortedGroups(s), Leaving: clusteradmin.Leaving(s),
 	}
 	facts.Nodes, _ = n.clusterAdmin.Nodes(ctx) // from memory
 	facts.Links, _ = n.clusterAdmin.Links(ctx) // from memory

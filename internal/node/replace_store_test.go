@@ -18,7 +18,8 @@ func TestAnUnusedStoreIsSetAsideWholeAlsoAfterACrash(t *testing.T) {
 	folder := filepath.Join(dir, datadir.ReplacedPrefix+"test")
 	must(t, os.WriteFile(filepath.Join(dir, datadir.ReplaceMarkName), []byte(filepath.Base(folder)), 0o600))
 	must(t, os.Mkdir(folder, 0o700))
-	must(t, os.Rename(filepath.Join(dir, datadir.MetaName), filepath.Join(folder, datadir.MetaName))) // here the power failed
+	must(t, os.Rename(filepath.Join(dir, datadir.MetaName), filepath.Join(folder, datadir.MetaName)))
+	// Here the power failed.
 
 	after, err := start(t, l).client(t, l).Status(t.Context())
 	if err != nil || after.Cluster == before.Cluster || after.Node == before.Node {

@@ -157,7 +157,9 @@ func TestAGatewayServesClientsAndChangesNothingOfTheCluster(t *testing.T) {
 	}}); err != nil {
 		t.Errorf("it tells where it is: %v", err)
 	}
-	for _, method := range []string{remote.MethodDelete, recovery.MethodPrepare, recovery.MethodGo, reach.MethodRelayedHeartbeat} {
+	for _, method := range []string{
+		remote.MethodDelete, recovery.MethodPrepare, recovery.MethodGo, reach.MethodRelayedHeartbeat,
+	} {
 		if _, err := i.Call(t.Context(), i.to, method, nil); err == nil ||
 			!strings.Contains(err.Error(), "only nodes that store") {
 			t.Errorf("a modified gateway calls %s: got %v", method, err)

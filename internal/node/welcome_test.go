@@ -32,7 +32,9 @@ func TestAMachineThatWaitsLearnsNothingUntilItIsAccepted(t *testing.T) {
 	ready, done := make(chan datadir.Runtime, 1), make(chan error, 1)
 	ctx, stop := context.WithCancel(t.Context())
 	go func() {
-		done <- Run(ctx, Options{Loaded: l, Logger: slog.New(slog.DiscardHandler), Ready: func(r datadir.Runtime) { ready <- r }})
+		done <- Run(ctx, Options{
+			Loaded: l, Logger: slog.New(slog.DiscardHandler), Ready: func(r datadir.Runtime) { ready <- r },
+		})
 	}()
 	t.Cleanup(func() { stop(); <-done })
 

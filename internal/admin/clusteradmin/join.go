@@ -12,6 +12,7 @@ import (
 	"grange/internal/cluster/layout"
 	"grange/internal/cluster/membership"
 	"grange/internal/lib/id"
+	"grange/internal/lib/panics"
 	"grange/internal/ops/health"
 	"grange/internal/raft/transport"
 	"grange/internal/store/access"
@@ -145,7 +146,11 @@ func (c *Service) untold(ctx context.Context, s *membership.State, blocked id.No
 			continue
 		}
 		wait.Go(func() {
-			if _, err := c.o.Network.Call(ctx, n.ID, methodHeard, nil); err != nil {
+			err := panics.Do("block a node", func() error {
+				_, err := c.o.Network.Call(ctx, n.ID, methodHeard, nil)
+				return err
+			})
+			if err != nil {
 				mu.Lock()
 				defer mu.Unlock()
 				names = append(names, health.Called(n.Name, n.ID.String()))

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"grange/internal/cluster/membership"
-
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
 	"grange/internal/raft/raftgroup/core"

@@ -23,12 +23,11 @@ import (
 	"grange/internal/cluster/membership"
 	"grange/internal/cluster/relay"
 	"grange/internal/lib/cadence"
-	"grange/internal/lib/kv"
-	"grange/internal/raft/transport"
-
 	"grange/internal/lib/id"
+	"grange/internal/lib/kv"
 	"grange/internal/lib/phrase"
 	"grange/internal/raft/address"
+	"grange/internal/raft/transport"
 	"grange/internal/raft/transport/lan"
 	tlsnet "grange/internal/raft/transport/tls"
 )

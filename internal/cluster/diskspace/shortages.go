@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"grange/internal/cluster/membership"
-
 	"grange/internal/cluster/relay"
 	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"

@@ -8,10 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"grange/internal/lib/id"
 	"grange/internal/raft/raftgroup"
 	"grange/internal/raft/transport"
-
-	"grange/internal/lib/id"
 )
 
 // methodLed asks a node how many groups it leads, and whether it can take another one.

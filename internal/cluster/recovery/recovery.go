@@ -26,9 +26,8 @@ import (
 	"golang.org/x/time/rate"
 
 	"grange/internal/cluster/catalog"
-	"grange/internal/cluster/relay"
-
 	"grange/internal/cluster/membership"
+	"grange/internal/cluster/relay"
 	"grange/internal/lib/id"
 	"grange/internal/lib/kv"
 	"grange/internal/raft/raftgroup"

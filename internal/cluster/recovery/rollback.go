@@ -10,12 +10,11 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"grange/internal/raft/transport"
-
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/membership"
 	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
+	"grange/internal/raft/transport"
 )
 
 const (

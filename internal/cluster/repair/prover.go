@@ -5,11 +5,10 @@ import (
 	"log/slog"
 	"time"
 
-	"grange/internal/lib/cadence"
-	"grange/internal/lib/id"
-
 	"grange/internal/cluster/catalog"
+	"grange/internal/lib/cadence"
 	"grange/internal/lib/format"
+	"grange/internal/lib/id"
 )
 
 const (

@@ -6,10 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/raft/transport"
-
 	"grange/internal/cluster/block"
 	"grange/internal/lib/id"
+	"grange/internal/raft/transport"
 )
 
 const (

@@ -9,10 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/netx/route"
-
 	"grange/internal/lib/id"
 	"grange/internal/lib/panics"
+	"grange/internal/netx/route"
 	"grange/internal/raft/transport"
 )
 
