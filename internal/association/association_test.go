@@ -166,16 +166,16 @@ func TestWhoRunsTheMachinesHasNoOfficeByThat(t *testing.T) {
 	ada, auditor := b.Login("ada", association.Auditor)
 	p := b.Admit(ada)
 	_, err := b.Affairs.Register(ctx, asRoot)
-	b.refused(err, "not allowed")
+	b.refused(err, "takes an office")
 	_, err = b.Affairs.Party(ctx, asRoot, p.ID)
-	b.refused(err, "not found")
-	b.refused(b.Affairs.Resign(ctx, root, p.ID, member), "not found")
-	b.refused(b.Affairs.Save(ctx, auditor, p, p.Version()), "not allowed")
-	b.refused(b.Affairs.Appoint(ctx, b.secretary, ada, association.Treasurer, true), "not allowed")
+	b.refused(err, "no such record")
+	b.refused(b.Affairs.Resign(ctx, root, p.ID, member), "no such record")
+	b.refused(b.Affairs.Save(ctx, auditor, p, p.Version()), "takes an office")
+	b.refused(b.Affairs.Appoint(ctx, b.secretary, ada, association.Treasurer, true), "takes an office")
 	_, err = b.Affairs.Register(ctx, auditor)
 	b.Must(errors.Join(err, b.Affairs.Appoint(ctx, asRoot, ada, association.Auditor, false)))
 	_, err = b.Affairs.Register(ctx, auditor)
-	b.refused(err, "not allowed")
+	b.refused(err, "takes an office")
 }
 
 func TestNodesThatChangeOnePartyLoseNothing(t *testing.T) {
@@ -226,10 +226,10 @@ func TestACircleKeepsWhatItsMembersNote(t *testing.T) {
 	b.Must(err)
 	ada, err = b.People.Person(ctx, ada.ID)
 	b.Must(err)
-	b.refused(b.Affairs.SetCircle(ctx, eve, g, &association.Circle{}), "not allowed")
+	b.refused(b.Affairs.SetCircle(ctx, eve, g, &association.Circle{}), "takes an office")
 	b.Must(b.Affairs.SetCircle(ctx, ada, g, &association.Circle{Contact: ada.ID}))
 	n := association.Note{ID: association.NewID(), Day: "2040-03-01", Text: "We buy a disk."}
-	b.refused(b.Affairs.AddNote(ctx, eve, g.ID, n), "not allowed")
+	b.refused(b.Affairs.AddNote(ctx, eve, g.ID, n), "takes an office")
 	var documents [2]association.Document
 	for i := range documents { // the form is sent twice
 		documents[i], err = b.Affairs.PutNoteDocument(ctx, ada, "offer.txt", strings.NewReader("80"))
@@ -240,13 +240,13 @@ func TestACircleKeepsWhatItsMembersNote(t *testing.T) {
 	kept, err := b.Affairs.OpenDocument(ctx, documents[0].ID)
 	b.Must(err)
 	kept.Close()
-	b.refused(b.Affairs.WithdrawNote(ctx, eve, g, n.ID), "not allowed")
+	b.refused(b.Affairs.WithdrawNote(ctx, eve, g, n.ID), "takes an office")
 	b.Must(b.Affairs.WithdrawNote(ctx, ada, g, n.ID))
 	notes, err := b.Affairs.Notes(ctx, g.ID)
 	b.is("1 We buy a disk. <nil>", len(notes), notes[0].Text, err)
 	for _, d := range documents {
 		_, err := b.Affairs.OpenDocument(ctx, d.ID)
-		b.refused(err, "not found")
+		b.refused(err, "no such record")
 	}
 }
 

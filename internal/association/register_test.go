@@ -211,10 +211,10 @@ func TestDocumentOfANoteOutlastsItsAuthorsAngerAndOneWithoutANoteIsSwept(t *test
 	}
 	b.Must(b.Affairs.AddNote(ctx, eve, g.ID, notes[0]))
 	b.goTo("2040-03-18")
-	b.refused(b.Affairs.WithdrawNote(ctx, eve, g, notes[0].ID), "not allowed")
+	b.refused(b.Affairs.WithdrawNote(ctx, eve, g, notes[0].ID), "takes an office")
 	b.Must(b.Affairs.Tidy(ctx))
 	b.is("true false", b.has(*notes[0].Document), b.has(*notes[1].Document))
-	b.refused(b.Affairs.AddNote(ctx, eve, g.ID, notes[1]), "not found")
+	b.refused(b.Affairs.AddNote(ctx, eve, g.ID, notes[1]), "no such record")
 }
 
 func TestSpreadsheetPutsNobodyOnTheRollUnseen(t *testing.T) {

@@ -270,7 +270,7 @@ func TestEveryDependencyHasItsReason(t *testing.T) {
 		}
 	}
 	for _, m := range regexp.MustCompile("(?m)^\\| `([^`]+)` ").FindAllSubmatch(page, -1) {
-		if !used[string(m[1])] && !bytes.HasSuffix(m[1], []byte("go.mod")) { // a row about a module of tools
+		if !used[string(m[1])] {
 			t.Errorf("docs/develop/dependencies.md names %s, which nothing imports <- please take the line out", m[1])
 		}
 	}

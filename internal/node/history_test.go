@@ -24,7 +24,7 @@ func TestTheGraphsLetTheDisksOfAnIdleNodeRest(t *testing.T) {
 				t.Errorf("%s: saved %d times, want %d", what, got, want)
 			}
 		}
-		after("an idle day", 24*time.Hour, 4)
+		after("an idle day", 24*time.Hour+readingEvery, 4)
 		r.Observe(timeseries.Request{Status: 200})
 		after("a request", 5*time.Minute, 1)
 		after("idle again", 5*time.Hour, 0)

@@ -52,7 +52,7 @@ func TestANodeAloneTellsWhatALostDiskTookWithIt(t *testing.T) {
 	_, err = datadir.ForgetDisk(l.DataDir, disks[0].ID)
 	must(t, err)
 	r = start(t, l)
-	r.waitForProblem(t, l, "are on none of the disks")
+	r.waitForProblem(t, l, "1 block (488 KiB) is on none of the disks")
 }
 
 func TestARefusedNodeIsWarnedOfOnceAndATwinIsAProblemWhileItTries(t *testing.T) {
