@@ -59,6 +59,8 @@ linters:
     { path: internal/node/, linters: [contextcheck] }, { path: internal/cli/, linters: [contextcheck] },
     # The same holds for the goroutines of the shell around consensus, and for connections that outlive a request.
     { path: internal/raft/raftgroup/, linters: [contextcheck] }, { path: internal/raft/transport/, linters: [contextcheck] },
+    # And for disk probes and pooled connections. Shared barriers end with their request, not with the caller of Start.
+    { path: internal/(cluster/diskspace|web/upstream|lib/barrier)/, linters: [contextcheck] },
     # A test ends its sockets itself; geonet, a tool for tests, lives as long as its network.
     { path: _test\.go, linters: [noctx] }, { path: test/geonet/, linters: [noctx] },
     # Actions have the names that AWS gave them.

@@ -70,7 +70,7 @@ type Options struct {
 	Tracer *trace.Tracer
 }
 
-// The types of Options and of New's result, under the names by which callers know them.
+// Server and the types of Options are declared elsewhere, and repeated here under the names by which callers know them.
 type (
 	Server     = shell.Server
 	Events     = shell.Events

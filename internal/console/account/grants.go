@@ -58,7 +58,7 @@ func secureAccount(c *request) error {
 	a.Password = c.Field("present")
 	one, code, err := c.People.SecureAccount(c.Ctx, c.Session, a, c.Field("password"))
 	if errors.Is(err, people.ErrRefused) {
-		return shell.Refusal("refused.present")
+		return shell.FormError("refused.present")
 	}
 	if err != nil {
 		return err

@@ -120,7 +120,7 @@ func recoverByCode(c *request) error {
 	a.Name = c.Field("name")
 	one, code, err := c.People.Recover(c.Ctx, a, c.Field("code"), c.Field("password"))
 	if errors.Is(err, people.ErrRefused) {
-		return shell.Refusal("refused.recovery")
+		return shell.FormError("refused.recovery")
 	}
 	if err != nil {
 		return err

@@ -75,7 +75,7 @@ func logIn(c *request) error {
 		return c.Redirect("/login/code?" + url.Values{"next": {c.next()}}.Encode())
 	}
 	if errors.Is(err, people.ErrRefused) {
-		return shell.Refusal("refused.login")
+		return shell.FormError("refused.login")
 	}
 	if err != nil {
 		return err
@@ -114,7 +114,7 @@ func confirmCode(c *request) error {
 	}
 	one, err := c.People.Confirm(c.Ctx, c.PendingSession, c.Field("code"), c.Browsers.Attempt(c.HTTP))
 	if errors.Is(err, people.ErrRefused) {
-		return shell.Refusal("refused.code")
+		return shell.FormError("refused.code")
 	}
 	if err != nil {
 		return err
@@ -147,7 +147,7 @@ func logInByPasskey(c *request) error {
 	a := c.Browsers.Attempt(c.HTTP)
 	one, err := c.People.LogInByPasskey(c.Ctx, c.PasskeyOrigin, answer, a.Client, a.Agent)
 	if errors.Is(err, people.ErrRefused) {
-		return shell.Refusal("refused.passkey")
+		return shell.FormError("refused.passkey")
 	}
 	if err != nil {
 		return err

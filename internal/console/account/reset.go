@@ -47,7 +47,7 @@ func askResetProof(c *request) error {
 		// Else a password for mail alone, or a member of her group, could take the account.
 		_, err = c.app.MTA.Domain(c.Ctx, address[strings.LastIndex(address, "@")+1:])
 		if !errors.Is(err, mta.ErrNotFound) {
-			return cmp.Or(err, error(shell.Refusal("reset.elsewhere")))
+			return cmp.Or(err, error(shell.FormError("reset.elsewhere")))
 		}
 		return c.mailLink(address, c.Language.Say("reset.subject"), c.Language.Say("reset.proof", c.Person().Name),
 			resetPath+"?proof="+proof)
@@ -88,7 +88,7 @@ func (c *request) mailLink(to, subject, text, path string) error {
 		To: []*mail.Address{{Address: to}}, Subject: subject, Text: text + "\n\n" + c.BaseURL + path,
 	}, "")
 	if errors.Is(err, mta.ErrNoOwnDomain) {
-		return shell.Refusal("reset.no-domain")
+		return shell.FormError("reset.no-domain")
 	}
 	return err
 }

@@ -43,7 +43,7 @@ func endSessions(c *request) error {
 func reopen(c *request) error {
 	_, err := c.People.Reopen(c.Ctx, c.Session, c.Browsers.Attempt(c.HTTP), c.Field("earlier"))
 	if errors.Is(err, people.ErrRefused) {
-		return shell.Refusal("refused.earlier")
+		return shell.FormError("refused.earlier")
 	}
 	if err != nil {
 		return err
@@ -60,7 +60,7 @@ func changePassword(c *request) error {
 	a.Password = c.Field("present")
 	one, err := c.People.ChangePassword(c.Ctx, c.Session, a, c.Field("password"))
 	if errors.Is(err, people.ErrRefused) {
-		return shell.Refusal("refused.present")
+		return shell.FormError("refused.present")
 	}
 	if err != nil {
 		return err
@@ -123,7 +123,7 @@ func addPasskey(c *request) error {
 	name := strings.TrimSpace(c.Field("name"))
 	_, err = c.People.AddPasskey(c.Ctx, c.Session, c.Actor(), c.PasskeyOrigin, name, answer)
 	if errors.Is(err, people.ErrRefused) {
-		return shell.Refusal("refused.passkey")
+		return shell.FormError("refused.passkey")
 	}
 	if err != nil {
 		return err

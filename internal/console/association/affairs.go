@@ -156,7 +156,7 @@ func (c *request) publicCalendar(address string) (string, error) {
 	owner, name, _ := strings.Cut(address, "/")
 	_, err := c.app.Calendars.Published(c.Ctx, owner, name)
 	if errors.Is(err, calendar.ErrNotFound) {
-		err = shell.Refusal("affairs.calendar.none")
+		err = shell.FormError("affairs.calendar.none")
 	}
 	return address, err
 }

@@ -206,7 +206,7 @@ func bookEntry(c *request, l *ledger) error {
 		day, err := association.ParseDay(c.Field("day"))
 		amount, failure := association.ParseCents(c.Field("amount"))
 		if err = cmp.Or(err, failure); err != nil || amount < 0 && bookingKind(c.Param("as")) != openingBalance {
-			return cmp.Or[error](err, shell.Refusal("booking.positive"))
+			return cmp.Or[error](err, shell.FormError("booking.positive"))
 		}
 		e, err = l.books.Book(c.Ctx, books.Draft{
 			Form: c.Field("form"), OverLimit: c.Field("over") != "", Document: document,

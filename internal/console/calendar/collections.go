@@ -192,7 +192,7 @@ func createCalendarLink(c *request, s *shelf) error {
 		return !slices.Contains(c.HTTP.PostForm["shows"], one.Name)
 	})
 	if len(chosen) == 0 {
-		return shell.Refusal("cal.link.choose")
+		return shell.FormError("cal.link.choose")
 	}
 	_, err := s.home.NewLink(c.Ctx, c.Field("for"), c.Field("busy") != "", chosen...)
 	return c.Saved(s.URL("/all")+"#links", err)

@@ -169,7 +169,7 @@ func saveCard(c *request, p *cardPage) error {
 		})
 	}
 	if p.Title() == "" {
-		return shell.Refusal("card.empty")
+		return shell.FormError("card.empty")
 	}
 	if p.card.Value("FN") == "" {
 		p.card.SetValue("FN", p.Title())

@@ -48,7 +48,7 @@ func inEvent(handle func(*request, *eventPage) error) func(*request) error {
 func (s *shelf) chooseTarget(c *request) error {
 	writable := s.Writable()
 	if len(writable) == 0 {
-		return shell.Refusal("cal.nowhere")
+		return shell.FormError("cal.nowhere")
 	}
 	if s.In = cmp.Or(s.named(c.Field("into")), s.In); !slices.Contains(writable, s.In) {
 		s.In = writable[0]
@@ -229,7 +229,7 @@ func saveEvent(c *request, p *eventPage) error {
 	}
 	switch {
 	case p.Start.IsZero() || p.End.Before(p.Start) || p.AllDay && p.End.Equal(p.Start):
-		return shell.Refusal("event.backwards")
+		return shell.FormError("event.backwards")
 	case c.Field("room") != "" && p.Repeat != "" && p.Repeat != calendar.OtherRule && p.Until.IsZero():
 		return calendar.ErrEndless
 	}

@@ -85,7 +85,7 @@ func undoChange(c *request, s *shelf) error {
 		left, err = s.In.UndoFrom(c.Ctx, sequence)
 	}
 	if err == nil && left > 0 {
-		return shell.Refusal("history.partly")
+		return shell.FormError("history.partly")
 	}
 	return c.Saved(s.About("/history", "name", c.Param("name")), err)
 }

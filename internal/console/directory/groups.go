@@ -93,7 +93,7 @@ func addMember(c *request) error {
 	name := strings.ToLower(strings.TrimSpace(c.Field("name")))
 	p, err := c.People.PersonByName(c.Ctx, name)
 	if errors.Is(err, people.ErrNotFound) {
-		return shell.Refusal("refused.nobody")
+		return shell.FormError("refused.nobody")
 	}
 	if err != nil {
 		return err

@@ -130,9 +130,9 @@ func deleteChosen(c *request, at *spaces.Location) error {
 	case err != nil:
 		return err
 	case !kept:
-		return shell.Refusal("trash.off")
+		return shell.FormError("trash.off")
 	case !c.HTTP.PostForm.Has("chosen"):
-		return shell.Refusal("folder.choose")
+		return shell.FormError("folder.choose")
 	}
 	for _, path := range c.HTTP.PostForm["chosen"] {
 		if err := at.Tree.Delete(c.Ctx, path); err != nil {

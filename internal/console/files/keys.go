@@ -76,7 +76,7 @@ func createKey(c *request) error {
 	}
 	whose, reads := &all[i], c.Field("reads") != ""
 	if len(whose.Keys) >= keysMax {
-		return shell.Refusal("phrase.files.too-many")
+		return shell.FormError("phrase.files.too-many")
 	}
 	o := catalog.KeyOptions{Name: strings.TrimSpace(c.Field("name")), Account: whose.Account.Name}
 	o.Narrowed = bucket != "" || reads
@@ -95,7 +95,7 @@ func createKey(c *request) error {
 	}
 	k, err := c.People.CreateAccessKey(c.Ctx, c.Actor(), o)
 	if errors.Is(err, catalog.ErrInvalid) {
-		return shell.Refusal("phrase.refused.TextInvalid")
+		return shell.FormError("phrase.refused.TextInvalid")
 	}
 	if err != nil {
 		return err

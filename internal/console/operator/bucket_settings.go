@@ -142,7 +142,7 @@ func (c *request) changeSetting(edit func(*bucketSetting) (string, error)) error
 		return err
 	}
 	if c.Field("revision") != s.Revision {
-		return shell.Refusal("ops.setting.changed")
+		return shell.FormError("ops.setting.changed")
 	}
 	document, err := edit(s)
 	if err != nil {
@@ -208,7 +208,7 @@ func statementsOf(c *request, bucket string) (policyStatements, error) {
 	if c.Field("grant") == "public" {
 		block, err := c.bucketSetting(admin.PublicBlockSetting)
 		if err == nil && block.Value("BlockPublicPolicy") == "true" {
-			err = shell.Refusal("ops.policy.blocked")
+			err = shell.FormError("ops.policy.blocked")
 		}
 		files["Principal"] = "*"
 		return policyStatements{files}, err
@@ -216,7 +216,7 @@ func statementsOf(c *request, bucket string) (policyStatements, error) {
 	name := strings.TrimSpace(c.Field("account"))
 	if name == "" {
 		c.InvalidField = "account"
-		return nil, shell.Refusal("ops.policy.whom")
+		return nil, shell.FormError("ops.policy.whom")
 	}
 	account, err := c.admin().Account(c.Ctx, name)
 	if err != nil {

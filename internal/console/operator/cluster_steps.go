@@ -190,7 +190,7 @@ func (c *request) waitingMachine() (string, error) {
 	node := c.Field("waiting")
 	list, err := c.admin().Machines(c.Ctx)
 	if err == nil && !slices.ContainsFunc(list.Waiting, func(w admin.WaitingNode) bool { return w.ID == node }) {
-		err = shell.Refusal("ops.accept.gone")
+		err = shell.FormError("ops.accept.gone")
 	}
 	return node, err
 }
@@ -246,7 +246,7 @@ func applyLayout(c *request) error {
 		return err
 	}
 	if c.Field("revision") != l.Revision {
-		return shell.Refusal("ops.setting.changed")
+		return shell.FormError("ops.setting.changed")
 	}
 	if s := l.Staged; s != nil && s.Plan != nil && s.Plan.Copies < l.Current.Copies {
 		if err := c.ConfirmName("confirm", strconv.Itoa(s.Plan.Copies)); err != nil {

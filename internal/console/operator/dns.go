@@ -80,7 +80,7 @@ func addDNSRecord(c *request) error {
 		ttl, err := strconv.ParseUint(text, 10, 31)
 		if err != nil {
 			c.InvalidField = "ttl"
-			return shell.Refusal("ops.number.wrong")
+			return shell.FormError("ops.number.wrong")
 		}
 		request.TTL = new(uint32(ttl))
 	}

@@ -132,7 +132,7 @@ func setPostExit(c *request) (err error) {
 		e.SPFInclude = c.TrimmedField("spf")
 		if e.Relay, err = outbound.ParseRelay(relay, c.TrimmedField("user"), c.Field("secret")); err != nil {
 			c.InvalidField = "relay"
-			return shell.Refusal("alerts.mail.url.hint")
+			return shell.FormError("alerts.mail.url.hint")
 		}
 	}
 	return c.changePostDomain(admin.MailDomainChange{Exit: &e})

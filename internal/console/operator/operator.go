@@ -93,7 +93,7 @@ func (c *request) amount(field string, unit float64) (int64, error) {
 		return int64(math.Round(n)), nil
 	}
 	c.InvalidField = field
-	return 0, shell.Refusal("ops.number.wrong")
+	return 0, shell.FormError("ops.number.wrong")
 }
 
 // functions are those that only the templates for operators need.

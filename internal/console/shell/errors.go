@@ -28,11 +28,11 @@ var (
 	ErrNotAdmitted = errors.New("console: the program is for other groups")
 )
 
-// Refusal is an error that refuses a form: its page is shown again with status 422. The value is the key of a text.
-type Refusal string
+// FormError is an error that refuses a form: its page is shown again with status 422. The value is the key of a text.
+type FormError string
 
 // Error implements error.
-func (s Refusal) Error() string { return "console: refused: " + string(s) }
+func (s FormError) Error() string { return "console: refused: " + string(s) }
 
 // Explain maps an error to an HTTP status and a translated message, and may set Retry-After. known is false for an
 // internal error, whose message tells the requester nothing about it.
@@ -54,7 +54,7 @@ func (c *Request) Explain(err error) (status int, text string, known bool) {
 		c.Writer.Header().Set("Retry-After", strconv.Itoa(CeilSeconds(slow.Wait)))
 		return http.StatusTooManyRequests, c.Language.wait(slow.Wait), true
 	}
-	if own, ok := errors.AsType[Refusal](err); ok {
+	if own, ok := errors.AsType[FormError](err); ok {
 		return http.StatusUnprocessableEntity, c.Language.Say(string(own)), true
 	}
 	if e, ok := errors.AsType[*phrase.Error](err); ok {
@@ -88,34 +88,40 @@ func statusOfRefusal(e *phrase.Error) int {
 // plainErrors has the texts for errors that carry none: those of the store, of parsers and of the console itself.
 var plainErrors = []struct {
 	status int
-	text   Refusal
+	text   FormError
 	errs   []error
 }{
-	{http.StatusNotFound, Refusal("phrase.error.none"), []error{ErrNoPage, store.ErrNoBucket}},
-	{http.StatusForbidden, Refusal("phrase.error.forbidden"), []error{ErrForbidden}},
-	{http.StatusForbidden, Refusal("phrase.share.again"), []error{ErrContentExpired}},
-	{http.StatusForbidden, Refusal("error.groups"), []error{ErrNotAdmitted}},
-	{http.StatusForbidden, Refusal("error.foreign"), []error{errForeign}},
-	{http.StatusForbidden, Refusal("files.sealed"), []error{store.ErrKeyNeeded}},
-	{http.StatusUnprocessableEntity, Refusal("cal.unreadable"), []error{ical.ErrSyntax, ical.ErrObject, vcard.ErrSyntax}},
-	{http.StatusUnprocessableEntity, Refusal("phrase.cal.limit"), []error{
+	{http.StatusNotFound, FormError("phrase.error.none"), []error{ErrNoPage, store.ErrNoBucket}},
+	{http.StatusForbidden, FormError("phrase.error.forbidden"), []error{ErrForbidden}},
+	{http.StatusForbidden, FormError("phrase.share.again"), []error{ErrContentExpired}},
+	{http.StatusForbidden, FormError("error.groups"), []error{ErrNotAdmitted}},
+	{http.StatusForbidden, FormError("error.foreign"), []error{errForeign}},
+	{http.StatusForbidden, FormError("files.sealed"), []error{store.ErrKeyNeeded}},
+	{
+		http.StatusUnprocessableEntity, FormError("cal.unreadable"),
+		[]error{ical.ErrSyntax, ical.ErrObject, vcard.ErrSyntax},
+	},
+	{http.StatusUnprocessableEntity, FormError("phrase.cal.limit"), []error{
 		ical.ErrTooManyAttendees, ical.ErrTooManyInstances,
 	}},
-	{http.StatusUnprocessableEntity, Refusal("phrase.files.taken"), []error{store.ErrBucketExists, store.ErrBucketOwned}},
-	{http.StatusUnprocessableEntity, Refusal("phrase.files.too-many"), []error{catalog.ErrLimit}},
-	{http.StatusUnprocessableEntity, Refusal("files.too-large"), []error{store.ErrTooLarge}},
-	{http.StatusUnprocessableEntity, Refusal("files.locked"), []error{store.ErrLocked}},
-	{http.StatusUnprocessableEntity, Refusal("lock.refused"), []error{store.ErrFileLocked}},
-	{http.StatusUnprocessableEntity, Refusal("files.not-empty"), []error{store.ErrNotEmpty}},
-	{http.StatusInsufficientStorage, Refusal("files.quota"), []error{store.ErrQuota}},
-	{http.StatusInsufficientStorage, Refusal("files.full"), []error{store.ErrNoSpace}},
-	{http.StatusRequestTimeout, Refusal("files.broken-off"), []error{ErrBody}},
-	{http.StatusConflict, Refusal("files.broken-off"), []error{
+	{
+		http.StatusUnprocessableEntity, FormError("phrase.files.taken"),
+		[]error{store.ErrBucketExists, store.ErrBucketOwned},
+	},
+	{http.StatusUnprocessableEntity, FormError("phrase.files.too-many"), []error{catalog.ErrLimit}},
+	{http.StatusUnprocessableEntity, FormError("files.too-large"), []error{store.ErrTooLarge}},
+	{http.StatusUnprocessableEntity, FormError("files.locked"), []error{store.ErrLocked}},
+	{http.StatusUnprocessableEntity, FormError("lock.refused"), []error{store.ErrFileLocked}},
+	{http.StatusUnprocessableEntity, FormError("files.not-empty"), []error{store.ErrNotEmpty}},
+	{http.StatusInsufficientStorage, FormError("files.quota"), []error{store.ErrQuota}},
+	{http.StatusInsufficientStorage, FormError("files.full"), []error{store.ErrNoSpace}},
+	{http.StatusRequestTimeout, FormError("files.broken-off"), []error{ErrBody}},
+	{http.StatusConflict, FormError("files.broken-off"), []error{
 		store.ErrSizeMismatch, store.ErrNoUpload, store.ErrInvalidPart, store.ErrPartTooSmall,
 	}},
-	{http.StatusBadRequest, Refusal("error.form"), []error{ErrForm}},
-	{http.StatusServiceUnavailable, Refusal("error.unavailable"), []error{store.ErrUnavailable}},
-	{http.StatusServiceUnavailable, Refusal("error.busy"), []error{admission.ErrBusy, spool.ErrFull}},
+	{http.StatusBadRequest, FormError("error.form"), []error{ErrForm}},
+	{http.StatusServiceUnavailable, FormError("error.unavailable"), []error{store.ErrUnavailable}},
+	{http.StatusServiceUnavailable, FormError("error.busy"), []error{admission.ErrBusy, spool.ErrFull}},
 }
 
 // fieldOf names the field of a form that a refusal is about.

@@ -68,11 +68,11 @@ func (c *Request) TimeZone() *time.Location {
 // Param returns a parameter of the query, or "".
 func (c *Request) Param(name string) string { return c.HTTP.URL.Query().Get(name) }
 
-// ConfirmName guards a step that cannot be undone: it returns a Refusal unless a field repeats a name.
+// ConfirmName guards a step that cannot be undone: it returns a FormError unless a field repeats a name.
 func (c *Request) ConfirmName(field, name string) error {
 	if strings.TrimSpace(c.Field(field)) != strings.TrimSpace(name) {
 		c.InvalidField = field
-		return Refusal("ops.confirm.wrong")
+		return FormError("ops.confirm.wrong")
 	}
 	return nil
 }

@@ -196,7 +196,7 @@ func changeLetters(c *request, d *desk) (err error) {
 	act, chosen := c.Field("act"), d.chosen(c)
 	back := d.URL("", "folder", c.Param("folder"), "q", c.Param("q"), "skip", c.Param("skip"))
 	if len(chosen) == 0 {
-		return shell.Refusal("mail.none-chosen")
+		return shell.FormError("mail.none-chosen")
 	}
 	flags, ofFlags := flagActs[act]
 	to := mailbox.FolderID(shell.ParseUint32(c.Field("to")))

@@ -68,7 +68,7 @@ func importMail(c *request, d *desk) error {
 	case err != nil:
 		return err
 	case n == migrate.Counts{}:
-		return shell.Refusal("mail.move.nothing")
+		return shell.FormError("mail.move.nothing")
 	case c.WantsJSON():
 		return c.SendJSON(next, nil)
 	}

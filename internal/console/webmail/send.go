@@ -73,7 +73,7 @@ func (c *request) readWriting(w *writing, form *multipart.Reader) error {
 		if part.FileName() == "" {
 			text, err := io.ReadAll(c.Budget.Reader(io.LimitReader(shell.UploadReader{Reader: part}, left+1)))
 			if left -= int64(len(text)); err != nil || left < 0 {
-				return cmp.Or(err, error(shell.Refusal("phrase.mail.limit")))
+				return cmp.Or(err, error(shell.FormError("phrase.mail.limit")))
 			}
 			w.form.Add(part.FormName(), strings.ToValidUTF8(string(text), "\uFFFD"))
 			continue
@@ -87,7 +87,7 @@ func (c *request) readWriting(w *writing, form *multipart.Reader) error {
 			Name: part.FileName(), MediaType: part.Header.Get("Content-Type"), Content: message.Reader(f),
 		})
 	}
-	return shell.Refusal("phrase.mail.limit")
+	return shell.FormError("phrase.mail.limit")
 }
 
 func receiveDraft(c *request, d *desk) error {
@@ -103,7 +103,7 @@ func receiveDraft(c *request, d *desk) error {
 		err = c.saveDraft(d, w)
 	}
 	if errors.Is(err, mailbox.ErrQuota) {
-		err = shell.Refusal("files.quota") // on the page that has her text
+		err = shell.FormError("files.quota") // on the page that has her text
 	}
 	if err != nil {
 		return err
@@ -134,7 +134,7 @@ func (c *request) saveDraft(d *desk, w *writing) (err error) {
 	if w.form.Has("keep") {
 		_, o, err := c.openLetter(d, c.Param("m"))
 		if errors.Is(err, mailbox.ErrNoMessage) {
-			return shell.Refusal("mail.source-gone")
+			return shell.FormError("mail.source-gone")
 		}
 		if err != nil {
 			return err
@@ -149,7 +149,7 @@ func (c *request) saveDraft(d *desk, w *writing) (err error) {
 		}
 	}
 	if w.room < 0 {
-		return shell.Refusal("mail.too-large")
+		return shell.FormError("mail.too-large")
 	}
 	if w.form.Get("act") == "send" && w.form.Get("draft") != "" {
 		for _, f := range w.files {
@@ -184,7 +184,7 @@ func (c *request) saveDraft(d *desk, w *writing) (err error) {
 		if wasSent(v, w.saved.Message) { // if she presses "Send" on the page that says so, she means it
 			w.form.Del("draft")
 		}
-		return shell.Refusal("mail.sent-before")
+		return shell.FormError("mail.sent-before")
 	}
 	old, gone := d.letterBy(c.Param("m"))
 	if gone == nil && c.Param("as") == asDraft && d.Mailbox == own && old.In.ID == w.drafts && old.UID != w.saved.UID {
@@ -242,7 +242,7 @@ func (c *request) sendDraft(d *desk, w *writing) error {
 	}
 	taken, err := own.SetFlags(ctx, w.drafts, uid, mailbox.FlagChange{Remove: mailbox.Draft.Names()})
 	if err != nil || len(taken.Changed) == 0 {
-		return cmp.Or(err, error(shell.Refusal("mail.sent-before")))
+		return cmp.Or(err, error(shell.FormError("mail.sent-before")))
 	}
 	var to []string
 	for _, a := range slices.Concat(w.draft.To, w.draft.Cc, w.draft.Bcc) {

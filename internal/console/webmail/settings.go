@@ -167,7 +167,7 @@ func bringMailBack(c *request, d *desk) error {
 		bring, under = d.AsOf, c.Language.Say("mail.as-of", c.Language.Day(day))
 	}
 	if n, err := bring(c.Ctx, day, under); err != nil || n == 0 {
-		return cmp.Or(err, error(shell.Refusal("mail.nothing-back")))
+		return cmp.Or(err, error(shell.FormError("mail.nothing-back")))
 	}
 	return c.Done("mail-back", d.URL("/folders"))
 }

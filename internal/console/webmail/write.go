@@ -162,7 +162,7 @@ func (p *draftPage) addressAnswer(h message.Header, own, toAll bool) {
 	}
 }
 
-var errTextCut = shell.Refusal("mail.too-long")
+var errTextCut = shell.FormError("mail.too-long")
 
 // asForm is the form that would make a message like this one. With errTextCut it has the beginning.
 func (o *opened) asForm() (url.Values, error) {
@@ -218,7 +218,7 @@ func (c *request) draftOf(f url.Values) (d *message.Draft, wrong error) {
 		References: strings.Fields(f.Get("references")),
 	}
 	if d.From, wrong = mail.ParseAddress(f.Get("from")); wrong != nil {
-		d.From, wrong = &mail.Address{Address: "nobody@grange.invalid"}, shell.Refusal("mail.no-sender")
+		d.From, wrong = &mail.Address{Address: "nobody@grange.invalid"}, shell.FormError("mail.no-sender")
 	}
 	hers, _ := c.app.Mail.MTA.Addresses(c.Ctx, c.Person()) // in doubt it goes without her name
 	if slices.ContainsFunc(hers, func(a *mta.Address) bool { return a.Address == d.From.Address && !a.Throwaway }) {
@@ -237,7 +237,7 @@ func (c *request) draftOf(f url.Values) (d *message.Draft, wrong error) {
 		}
 	}
 	if wrong == nil && len(d.To)+len(d.Cc)+len(d.Bcc) == 0 {
-		wrong = shell.Refusal("mail.no-recipient")
+		wrong = shell.FormError("mail.no-recipient")
 	}
 	return d, wrong
 }

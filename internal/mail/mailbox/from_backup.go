@@ -37,8 +37,8 @@ type Backup struct {
 
 // OpenBackup reads the index of a mailbox from such a store.
 func OpenBackup(ctx context.Context, from *store.Store, b *catalog.Bucket) (*Backup, error) {
-	s := New(Options{Store: from})
-	s.Close() // a closed service still reads, but starts no maintenance
+	s := New(Options{Store: from}) //nolint:contextcheck // its own context is for maintenance only
+	s.Close()                      // a closed service still reads, but starts no maintenance
 	source := s.handleOf(b)
 	x, err := source.current(ctx)
 	if err != nil {

@@ -21,6 +21,7 @@ func (d *Dir) ChangeDisk(diskID disk.ID, change func(*DiskRecord)) error {
 	return d.save()
 }
 
+// DiskRecord is a block directory as identity.json lists it.
 type DiskRecord struct {
 	ID   string `json:"id"`
 	Path string `json:"path"`

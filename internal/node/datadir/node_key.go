@@ -31,6 +31,7 @@ func (d *Dir) keyFileMark() string {
 	return fmt.Sprintf("%d-%d.%09d", s.Ino, s.Btime.Sec, s.Btime.Nsec)
 }
 
+// RememberKeyFile records the key file's mark, so that a later copy of the directory is noticed.
 func (d *Dir) RememberKeyFile() error {
 	d.changes.Lock()
 	defer d.changes.Unlock()
@@ -42,6 +43,7 @@ func (d *Dir) RememberKeyFile() error {
 	return d.save()
 }
 
+// The PEM block types of node-key.
 const (
 	PlainKey      = "PRIVATE KEY"       // PKCS #8, RFC 5958
 	SealedKey     = "GRANGE SEALED KEY" // the same within seal.Ring's SealSecret
@@ -68,6 +70,7 @@ func (d *Dir) writeKey(key ed25519.PrivateKey, sealed bool) error {
 	return atomicfile.Write(d.File(KeyName), pem.EncodeToMemory(&b), 0o600)
 }
 
+// ReadKey reads the node's private key, and unseals it if necessary.
 func (d *Dir) ReadKey() (ed25519.PrivateKey, error) {
 	raw, err := os.ReadFile(d.File(KeyName))
 	if err != nil {

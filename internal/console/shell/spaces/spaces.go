@@ -142,7 +142,7 @@ func ParseNewBucket(c *shell.Request) (account id.Account, name string, err erro
 	c.InvalidField = "name"
 	name = strings.Join(strings.Fields(strings.ToLower(c.Field("name"))), "-")
 	if catalog.ValidBucketName(name) != nil || strings.Contains(name, ".") { // no certificate with a star covers a dot
-		err = shell.Refusal("files.space.hint")
+		err = shell.FormError("files.space.hint")
 	}
 	return account, name, err
 }
