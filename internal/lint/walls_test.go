@@ -26,7 +26,7 @@ type tier struct {
 // comes as an option, an interface or an event, and internal/node connects the two.
 var house = []tier{
 	{name: "commands", packages: "cmd cli test"},
-	{name: "wiring", packages: "node admin/clusteradmin ops/inspect ops/bench"},
+	{name: "wiring", packages: "node admin/clusteradmin admin/backupadmin ops/keyrotation ops/inspect ops/bench"},
 	{name: "settings", packages: "node/config"},
 	{
 		name: "frontends", packages: "s3 s3/sts s3/k2v admin web/static console identity/oidc identity/ldap " +

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/admin/backupadmin"
 	"grange/internal/ops/backup"
 	"grange/internal/ops/backup/target"
 )
@@ -45,7 +46,7 @@ func TestAScheduledBackupIsMadeOnceADay(t *testing.T) {
 		}
 	}
 	for range 3 {
-		_, err := c.TellWorker(t.Context(), backupWorker, admin.RunWorker)
+		_, err := c.TellWorker(t.Context(), backupadmin.WorkerName, admin.RunWorker)
 		must(t, err)
 		time.Sleep(50 * time.Millisecond)
 	}

@@ -17,9 +17,9 @@ func (n *node) findings(now time.Time) (all []health.Finding) {
 	for _, source := range []func(time.Time) []health.Finding{
 		n.metaFindings, n.diskFindings, n.roomFindings, n.groupFindings, n.pastFindings, n.workerFindings,
 		n.certificateFileFindings,
-		n.configCopy.findings, n.listenerFindings,
+		n.configCopy.Findings, n.listenerFindings,
 		n.clockFindings, n.lineFindings, n.placeFindings, n.mailFindings,
-		n.refusals.findings, n.troubles.Check, n.inboundFindings, n.keyFindings, n.keyWatch.findings,
+		n.refusals.findings, n.troubles.Check, n.inboundFindings, n.keyFindings, n.rotation.Watch.Findings,
 		n.alertFindings, n.panicFindings, n.reach.findings, n.dnsZoneFindings,
 		n.dnsProviderFindings, n.portMappingFindings,
 	} {

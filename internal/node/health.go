@@ -41,8 +41,8 @@ func (h *readinessCheck) run(ctx context.Context) error {
 	tick := cadence.NewTicker(healthEvery)
 	defer tick.Stop()
 	for {
-		h.n.keyWatch.scanSecrets(ctx)
-		err := cmp.Or(h.look(ctx), h.n.keyWatch.unusable())
+		h.n.rotation.Watch.ScanSecrets(ctx)
+		err := cmp.Or(h.look(ctx), h.n.rotation.Watch.Unusable())
 		h.looked.Store(time.Now().UnixNano())
 		h.why.Store(&err)
 		select {

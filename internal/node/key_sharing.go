@@ -21,7 +21,7 @@ import (
 	"grange/internal/lib/atomicfile"
 	"grange/internal/lib/id"
 	"grange/internal/lib/seal"
-	"grange/internal/node/config"
+	"grange/internal/node/clusterconfig"
 	"grange/internal/node/datadir"
 )
 
@@ -33,7 +33,7 @@ func (n *node) inviter() membership.Inviter {
 	return membership.Inviter{
 		Settings: n.sharedSettings(), SharesKeys: n.sharesKeys, ReleaseKeys: n.releaseKeys,
 		ClusterValues: func(v catalog.View) (map[string]string, error) {
-			values, _, err := readClusterValues(v)
+			values, _, err := clusterconfig.ReadValues(v)
 			return values, err
 		},
 	}
@@ -44,7 +44,7 @@ func (n *node) sharesKeys(v catalog.View) bool {
 	if n.o.Loaded.Origin("cluster.share_key").Local() {
 		return n.c.ShareKey
 	}
-	values, _, err := readClusterValues(v)
+	values, _, err := clusterconfig.ReadValues(v)
 	return err == nil && values["cluster.share_key"] == "true"
 }
 
@@ -62,11 +62,6 @@ func (n *node) releaseKeys(ctx context.Context, to id.Node, a membership.Applica
 	n.log.LogAttrs(ctx, slog.LevelWarn, "the encryption keys were sent to a node that was accepted",
 		slog.String("node", to.Short()), slog.String("address", a.Address))
 	return n.ring.FileText(), nil
-}
-
-func isRegularOrMissing(path string) bool {
-	info, err := os.Stat(path)
-	return err != nil || info.Mode().IsRegular()
 }
 
 // awaitsKeyFile reports that encryption_key_file does not exist on a node that has yet to join, and may get it then.
@@ -117,22 +112,20 @@ func (n *node) storeKeys(text []byte) (string, error) {
 // again to use them. It comes before the node records that it has joined: after a crash it asks again.
 func (n *node) takeWelcome(ctx context.Context, w membership.Welcome) (restart bool, err error) {
 	c := n.configCopy
-	c.writing.Lock()
-	defer c.writing.Unlock()
 	if len(w.Keys) > 0 && n.ring == nil {
 		path, err := n.storeKeys(w.Keys)
 		if err != nil {
 			return false, fmt.Errorf("join: store the cluster's encryption keys: %w", err)
 		}
-		if err := c.writeLocked(config.ClusterCopy{KeyFile: path}); err != nil {
+		if err := c.StoreKeyFile(path); err != nil {
 			return false, err
 		}
 		n.log.LogAttrs(ctx, slog.LevelWarn, "the cluster's encryption keys were stored", slog.String("file", path))
 	}
-	if err := c.storeValuesLocked(ctx, w.Values); err != nil {
+	if err := c.StoreValues(ctx, w.Values); err != nil {
 		n.log.LogAttrs(ctx, slog.LevelWarn, "the cluster-wide settings cannot be used on this node", slog.Any("error", err))
 	}
-	next, err := c.next()
+	next, err := c.Next()
 	if err != nil {
 		return false, err
 	}

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"grange/internal/admin/backupadmin"
 	"grange/internal/admin/clusteradmin"
 	"grange/internal/association"
 	"grange/internal/calendar"
@@ -58,10 +59,12 @@ import (
 	"grange/internal/mail/mta"
 	"grange/internal/netx/certfile"
 	"grange/internal/netx/portmap"
+	"grange/internal/node/clusterconfig"
 	"grange/internal/node/config"
 	"grange/internal/node/datadir"
 	"grange/internal/ops/alert"
 	"grange/internal/ops/health"
+	"grange/internal/ops/keyrotation"
 	"grange/internal/ops/timeseries"
 	"grange/internal/raft/raftgroup"
 	"grange/internal/s3/k2v"
@@ -123,7 +126,8 @@ type node struct {
 	troubles     health.RecentEvents
 	health       readinessCheck
 	membership   expulsionWatch
-	keyWatch     keyWatch
+	rotation     *keyrotation.Service
+	settings     *clusterconfig.Service
 	growth       *diskspace.Growth
 	alerts       *alert.Alerts
 	history      timeseries.Recorder
@@ -173,7 +177,7 @@ type node struct {
 	workers      *workers
 	running      atomic.Pointer[workers] // the same, for those that may come before it
 
-	configCopy       *configCopy
+	configCopy       *clusterconfig.Copy
 	listenerFailures []listenerFailure
 	restart          func() // stops the node, and has Run return ErrRestart
 
@@ -190,7 +194,7 @@ type node struct {
 	restarting atomic.Bool     // the process goes on as another one
 
 	accessLog *accesslog.Log
-	backups   *backups
+	backups   *backupadmin.Service
 
 	web          http.Handler // the sites; nil: they are off
 	certificates *certificates.Manager
@@ -230,16 +234,14 @@ func Run(ctx context.Context, o Options) (err error) {
 	defer panics.Observe(n.observePanic)()
 	n.objectsAPI, n.itemEvents = sync.OnceValue(n.newObjectsAPI), sync.OnceValue(n.k2vEvents)
 	n.health.n, n.membership.n = n, n
-	n.keyWatch.n = n
 	n.reach.n = n
-	n.backups = &backups{n: n, busy: make(chan struct{}, 1)}
 	n.budget = newBudget(int64(n.c.Memory), len(n.c.BlockDirs))
 	n.changes = watch.New()
 	n.quorum = n.newQuorumMonitor()
 	n.peerUp = make(chan struct{}, 1)
 	n.limit = limitMemory(int64(n.c.Memory))
 	n.state.Store(&errStarting)
-	n.configCopy = newConfigCopy(n)
+	n.configCopy = clusterconfig.NewCopy(o.Loaded, n.log)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	n.restart = func() { cancel(errOwnRestart) }
@@ -273,8 +275,9 @@ func (n *node) start(ctx context.Context) error {
 		n.openRing, n.openDataDir, n.startTraces, n.openListeners, n.startPortMapping,
 		n.openMeta, n.applyRecovery, n.joinCluster, n.startGroups,
 		n.enterCluster, n.openBlocks,
-		n.startConfigCopy, n.takeRole, n.shareBlocks, n.buildStore, n.openMTA, n.openAlerts, n.startRepair,
-		n.reach.start, n.readTrustedProxies, n.openDAV, n.openConsole, n.startWorkers,
+		n.startConfigCopy, n.takeRole, n.shareBlocks, n.buildStore, n.openKeyRotation,
+		n.openMTA, n.openAlerts, n.startRepair,
+		n.reach.start, n.readTrustedProxies, n.openDAV, n.openConsole, n.openBackups, n.startWorkers,
 		n.startRoutes, n.firstStart, n.startMTA,
 		n.openDNS, n.startDNSProviders, n.openWeb, n.openLDAP, n.listenDNS, n.serve,
 	} {
@@ -329,7 +332,7 @@ func (n *node) openDataDir(context.Context) (err error) {
 		return err
 	}
 	n.later(n.dir.Close)
-	if err := n.backups.removeScratch(); err != nil {
+	if err := backupadmin.RemoveScratch(n.dir.File(datadir.BackupsName)); err != nil {
 		return fmt.Errorf("remove the scratch store of an interrupted restore: %w", err)
 	}
 	n.token, err = n.dir.EnsureToken(n.o.Loaded)
@@ -466,7 +469,7 @@ func (n *node) serve(ctx context.Context) error {
 	}
 	n.state.Store(nil)
 	n.run("health", n.health.run)
-	n.run("encryption key file", n.keyWatch.run)
+	n.run("encryption key file", n.rotation.Watch.Run)
 	n.run("pace of the garbage collector", n.paceCollector)
 	n.run("growth of the content", func(ctx context.Context) error {
 		return n.growth.Run(ctx, n.storedHere)

@@ -13,20 +13,28 @@ import (
 	"grange/internal/identity/people"
 	"grange/internal/lib/atomicfile"
 	"grange/internal/lib/textfile"
+	"grange/internal/node/clusterconfig"
 	"grange/internal/node/config"
 	"grange/internal/node/datadir"
 	"grange/internal/store"
 )
 
+// configAPI adds ReplaceStore to the operations on the cluster-wide settings.
+type configAPI struct {
+	*clusterconfig.Service
+	n *node
+}
+
+func invalidRequest(format string, args ...any) error {
+	return &admin.Error{Code: admin.Invalid, Message: fmt.Sprintf(format, args...)}
+}
+
 // ReplaceStore implements adminserver.Configuration.
 func (c configAPI) ReplaceStore(ctx context.Context) error {
 	n := c.n
-	next, err := n.o.Loaded.Reload(&config.ClusterCopy{})
-	if err == nil {
-		err = checkStartFiles(next)
-	}
+	next, err := c.Standalone()
 	if err != nil {
-		return invalidRequest("the node would not start again: %s", oneLine(err))
+		return err
 	}
 	token, err := invitationOf(next)
 	if err != nil {

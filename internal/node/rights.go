@@ -12,19 +12,20 @@ import (
 	"grange/internal/cluster/reach"
 	"grange/internal/cluster/recovery"
 	"grange/internal/lib/id"
+	"grange/internal/node/clusterconfig"
 )
 
 // deciders are the calls that only nodes may make which store blocks or vote; see cluster.State.Decides and
 // docs/operate/security-model.md. A gateway needs none of them to serve its clients.
 var deciders = map[string]bool{
-	remote.MethodDelete:      true, // its group's leader decides that
-	recovery.MethodSurvey:    true,
-	recovery.MethodPrepare:   true,
-	recovery.MethodGo:        true,
-	methodWorkers:            true,
-	methodAlerts:             true,
-	methodRestart:            true,
-	diskspace.MethodShortage: true,
+	remote.MethodDelete:         true, // its group's leader decides that
+	recovery.MethodSurvey:       true,
+	recovery.MethodPrepare:      true,
+	recovery.MethodGo:           true,
+	methodWorkers:               true,
+	methodAlerts:                true,
+	clusterconfig.MethodRestart: true,
+	diskspace.MethodShortage:    true,
 
 	reach.MethodRelayedHeartbeat: true, // a gateway could report for others
 }

@@ -40,6 +40,6 @@ func (n *node) openAdminAPI() {
 		History: n.gatherHistory, WorkersAt: n.workersAt, Certificates: n.listCertificates,
 		BucketSettings: n.bucketSettings(), Placement: func() catalog.Layout { return n.members.State().Layout() },
 		Metrics: n.metrics.handler(), MetricsOpen: n.c.MetricsOpen, Token: n.token, Logger: n.log,
-		Config: configAPI{n},
+		Config: configAPI{n.settings, n},
 	}))))
 }

@@ -3,12 +3,11 @@ package node
 import (
 	"context"
 	"log/slog"
-	"strings"
 	"sync"
 
 	"grange/internal/cluster/membership"
+	"grange/internal/lib/seal"
 	"grange/internal/node/config"
-	"grange/internal/node/datadir"
 	"grange/internal/ops/health"
 )
 
@@ -32,7 +31,7 @@ func (n *node) sharedSettings() *membership.SharedSettings {
 			values[s.name] = s.value
 		}
 	}
-	return &membership.SharedSettings{Keys: datadir.KeyIDs(n.ring), KeyEpoch: n.dir.KeyEpoch(), Values: values}
+	return &membership.SharedSettings{Keys: seal.KeyIDs(n.ring), KeyEpoch: n.dir.KeyEpoch(), Values: values}
 }
 
 // warnOfDifferences logs the settings in which a node that has just joined differs from the one that invited it.
@@ -69,13 +68,4 @@ func (n *node) askSettings(ctx context.Context) health.MemberSettings {
 	}
 	wait.Wait()
 	return all
-}
-
-// shortIDs joins the ids of nodes for a sentence.
-func shortIDs(nodes []string) string {
-	short := make([]string, len(nodes))
-	for i, node := range nodes {
-		short[i] = health.ShortID(node)
-	}
-	return strings.Join(short, ", ")
 }

@@ -63,9 +63,9 @@ func (n *node) status(ctx context.Context) admin.Status {
 			s.Workers.Failed++
 		}
 	}
-	n.backups.addStatus(&s, time.Now())
+	n.addBackupStatus(&s, time.Now())
 	if !n.membership.expelled() {
-		n.addEncryptionStatus(&s, settings)
+		n.rotation.AddStatus(&s, settings)
 		s.Findings = append(s.Findings, n.routeFindings(ctx)...)
 		s.Findings = append(s.Findings, n.certificateFindings(time.Now())...)
 	}

@@ -84,8 +84,8 @@ func (n *node) tasks() ([]worker.Spec, error) {
 		n.reminderTask(),
 		n.junkTask(),
 		n.accessLogTask(),
-		n.backups.task(),
-		n.rotationTask(),
+		n.backups.Task(),
+		n.rotation.Task(),
 		worker.Spec{
 			Name: "notify", Description: "Tells webhooks of the events that buckets want told",
 			Step: n.tellEvents, Interval: tellEvery, Tranquility: 0,
@@ -153,7 +153,7 @@ func (n *node) sealSecrets(ctx context.Context) (worker.Progress, error) {
 	if err != nil || !s.Leading {
 		return worker.Progress{Idle: true}, nil //nolint:nilerr // a node without a replica leads nothing
 	}
-	sealed, err := n.resealSecrets(ctx)
+	sealed, err := n.rotation.ResealSecrets(ctx)
 	if sealed > 0 {
 		n.log.LogAttrs(ctx, slog.LevelInfo, "secrets of the catalog were sealed", slog.Int("secrets", sealed))
 	}

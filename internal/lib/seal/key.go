@@ -147,3 +147,14 @@ func (r *Ring) find(i KeyID) *Key {
 	}
 	return nil
 }
+
+// KeyIDs lists the ids of a ring's keys in their order; nil without a ring.
+func KeyIDs(ring *Ring) (ids []string) {
+	if ring == nil {
+		return nil
+	}
+	for _, key := range ring.IDs() {
+		ids = append(ids, key.String())
+	}
+	return ids
+}

@@ -155,7 +155,7 @@ func (d *Dir) rewriteKey(sealed bool) error {
 // recordKeyEpoch begins a new key epoch if the ring has gained a key or encrypts with another one: see
 // cluster.SharedSettings.KeyEpoch. The caller holds d.changes.
 func (d *Dir) recordKeyEpoch() error {
-	now, before := KeyIDs(d.ring), d.Identity.EncryptionKeys
+	now, before := seal.KeyIDs(d.ring), d.Identity.EncryptionKeys
 	if d.Identity.Format < format.Five || slices.Equal(now, before) {
 		return nil
 	}
@@ -180,15 +180,4 @@ func (d *Dir) KeyEpoch() string {
 		return ""
 	}
 	return d.Identity.KeyEpoch
-}
-
-// KeyIDs lists the ids of a ring's keys in their order; nil without a ring.
-func KeyIDs(ring *seal.Ring) (ids []string) {
-	if ring == nil {
-		return nil
-	}
-	for _, key := range ring.IDs() {
-		ids = append(ids, key.String())
-	}
-	return ids
 }

@@ -1,4 +1,4 @@
-package node
+package clusterconfig
 
 import (
 	"context"
@@ -9,71 +9,102 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
 	"grange/internal/admin"
-	"grange/internal/admin/adminserver"
 	"grange/internal/admin/clusteradmin"
+	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/membership"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
 	"grange/internal/netx/certfile"
 	"grange/internal/node/config"
+	"grange/internal/ops/keyrotation"
 	"grange/internal/raft/transport"
 	"grange/internal/store/db"
 )
 
 const (
-	methodConfig  = "node/config"
-	methodRestart = "node/restart"
+	methodConfig = "node/config"
+	// MethodRestart restarts the node that is called.
+	MethodRestart = "node/restart"
 	// maxValueBytes bounds the value of a cluster-wide setting.
 	maxValueBytes = 2048
 )
 
-// configAPI is the cluster-wide settings as the admin API needs them.
-type configAPI struct{ n *node }
+// askTimeout is how long a node that is up may take to describe its settings.
+const askTimeout = 2 * time.Second
 
-var _ adminserver.Configuration = configAPI{}
+// Options connect a Service to its node.
+type Options struct {
+	Self    id.Node
+	Started time.Time
+	Copy    *Copy
+	Catalog *catalog.Client
+	Members *membership.Directory
+	Caller  transport.Caller
+	Cluster *clusteradmin.Service
+	// Serving reports whether the node answers clients.
+	Serving func() bool
+	// Restart stops the node and starts it again.
+	Restart func()
+	Logger  *slog.Logger
+}
+
+// Service carries out the admin API's operations on the cluster-wide settings.
+type Service struct{ o Options }
+
+// New returns the Service of a node that knows its cluster.
+func New(o Options) *Service { return &Service{o} }
+
+// Handlers let other nodes ask for this one's settings, and restart it.
+func (c *Service) Handlers() map[string]transport.Handler {
+	return map[string]transport.Handler{
+		methodConfig: func(ctx context.Context, _ id.Node, _ []byte) ([]byte, error) { return json.Marshal(c.own(ctx)) },
+		MethodRestart: func(ctx context.Context, _ id.Node, _ []byte) ([]byte, error) {
+			if err := c.restartIfPossible(ctx); err != nil {
+				return []byte(err.Error()), nil //nolint:nilerr // the answer is the reason of a refusal
+			}
+			return nil, nil
+		},
+	}
+}
+
+// Standalone loads the settings with which the node would start without any cluster-wide ones. It refuses those with
+// which the start is known to fail.
+func (c *Service) Standalone() (*config.Loaded, error) {
+	next, err := c.o.Copy.loaded.Reload(&config.ClusterCopy{})
+	if err == nil {
+		err = checkStartFiles(next)
+	}
+	if err != nil {
+		return nil, invalidRequest("the node would not start again: %s", oneLine(err))
+	}
+	return next, nil
+}
 
 func invalidRequest(format string, args ...any) error {
 	return &admin.Error{Code: admin.Invalid, Message: fmt.Sprintf(format, args...)}
 }
 
-// startConfigCopy follows the cluster-wide settings, and lets other nodes ask about them.
-func (n *node) startConfigCopy(context.Context) error {
-	c := configAPI{n}
-	n.rpc.Methods.Handle(map[string]transport.Handler{
-		methodConfig: func(ctx context.Context, _ id.Node, _ []byte) ([]byte, error) { return json.Marshal(c.own(ctx)) },
-		methodRestart: func(ctx context.Context, _ id.Node, _ []byte) ([]byte, error) {
-			if err := n.restartIfPossible(ctx); err != nil {
-				return []byte(err.Error()), nil //nolint:nilerr // the answer is the reason of a refusal
-			}
-			return nil, nil
-		},
-	})
-	n.run("cluster-wide settings", n.configCopy.run)
-	return nil
-}
-
 // own describes this node's settings.
-func (c configAPI) own(ctx context.Context) admin.NodeConfig {
-	n := c.n
-	n.configCopy.refresh(ctx)
-	notServing, _ := n.ready()
+func (c *Service) own(ctx context.Context) admin.NodeConfig {
+	c.o.Copy.refresh(ctx, c.o.Catalog)
 	out := admin.NodeConfig{
-		Started: n.started.UTC(), Serving: notServing == nil, File: n.o.Loaded.File,
+		Started: c.o.Started.UTC(), Serving: c.o.Serving(), File: c.o.Copy.loaded.File,
 		Settings: map[string]admin.ConfigValue{},
 	}
-	next, err := n.configCopy.next()
+	next, err := c.o.Copy.Next()
 	if err != nil {
-		next = n.o.Loaded
+		next = c.o.Copy.loaded
 		out.Problem = oneLine(err)
 	}
-	if problem := n.configCopy.problem.Load(); problem != nil {
+	if problem := c.o.Copy.problem.Load(); problem != nil {
 		out.Problem = oneLine(*problem)
 	}
-	out.Restart = n.c.RestartNeeded(&next.Config)
+	out.Restart = c.o.Copy.loaded.RestartNeeded(&next.Config)
 	for _, s := range config.Settings() {
 		if s.ClusterWide() {
 			out.Settings[s.Path] = admin.ConfigValue{Value: next.Text(s), Origin: string(next.Origin(s.Path))}
@@ -83,8 +114,8 @@ func (c configAPI) own(ctx context.Context) admin.NodeConfig {
 }
 
 // ClusterConfig implements adminserver.Configuration.
-func (c configAPI) ClusterConfig(ctx context.Context) (admin.ClusterConfig, error) {
-	s, self := c.n.members.State(), c.n.dir.Node
+func (c *Service) ClusterConfig(ctx context.Context) (admin.ClusterConfig, error) {
+	s, self := c.o.Members.State(), c.o.Self
 	members := []id.Node{self}
 	for _, member := range membership.NodesByZone(s) {
 		if member.ID != self && !s.Expelled(member.ID) {
@@ -101,17 +132,17 @@ func (c configAPI) ClusterConfig(ctx context.Context) (admin.ClusterConfig, erro
 		})
 	}
 	wait.Wait()
-	values, _, err := readClusterValues(c.n.catalog.View())
+	values, _, err := ReadValues(c.o.Catalog.View())
 	return admin.ClusterConfig{Values: values, Nodes: nodes}, err
 }
 
-func (c configAPI) ask(ctx context.Context, member id.Node) (out admin.NodeConfig) {
-	if member == c.n.dir.Node {
+func (c *Service) ask(ctx context.Context, member id.Node) (out admin.NodeConfig) {
+	if member == c.o.Self {
 		return c.own(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	raw, err := c.n.rpc.Call(ctx, member, methodConfig, nil)
+	raw, err := c.o.Caller.Call(ctx, member, methodConfig, nil)
 	if err == nil {
 		err = json.Unmarshal(raw, &out)
 	}
@@ -122,11 +153,11 @@ func (c configAPI) ask(ctx context.Context, member id.Node) (out admin.NodeConfi
 }
 
 // ChangeConfig implements adminserver.Configuration. When it returns, every node that answered has stored the change.
-func (c configAPI) ChangeConfig(ctx context.Context, ch admin.ConfigChange) (admin.ClusterConfig, error) {
-	if _, err := c.n.clusterAdmin.FreshForChange(ctx); err != nil {
+func (c *Service) ChangeConfig(ctx context.Context, ch admin.ConfigChange) (admin.ClusterConfig, error) {
+	if _, err := c.o.Cluster.FreshForChange(ctx); err != nil {
 		return admin.ClusterConfig{}, err
 	}
-	if err := c.n.catalog.Allow(ctx, format.Five); err != nil {
+	if err := c.o.Catalog.Allow(ctx, format.Five); err != nil {
 		return admin.ClusterConfig{}, err
 	}
 	if err := db.Retry(ctx, func() error { return c.storeChange(ctx, ch) }); err != nil {
@@ -136,12 +167,12 @@ func (c configAPI) ChangeConfig(ctx context.Context, ch admin.ConfigChange) (adm
 }
 
 // storeChange is catalog.ErrConflict if another change came between its check and its write.
-func (c configAPI) storeChange(ctx context.Context, ch admin.ConfigChange) error {
-	v, err := c.n.catalog.Read(ctx)
+func (c *Service) storeChange(ctx context.Context, ch admin.ConfigChange) error {
+	v, err := c.o.Catalog.Read(ctx)
 	if err != nil {
 		return err
 	}
-	before, revision, err := readClusterValues(v)
+	before, revision, err := ReadValues(v)
 	if err != nil {
 		return err
 	}
@@ -149,14 +180,14 @@ func (c configAPI) storeChange(ctx context.Context, ch admin.ConfigChange) error
 	if err != nil || maps.Equal(values, before) {
 		return err
 	}
-	own, err := c.n.configCopy.next()
+	own, err := c.o.Copy.Next()
 	if err != nil {
-		own = c.n.o.Loaded
+		own = c.o.Copy.loaded
 	}
 	if err := own.CheckClusterValues(values); err != nil {
 		return invalidRequest("%s", oneLine(err))
 	}
-	_, err = c.n.catalog.SetSetting(ctx, configSetting.Change("", &configRecord{Values: values}, revision))
+	_, err = c.o.Catalog.SetSetting(ctx, configSetting.Change("", &configRecord{Values: values}, revision))
 	return err
 }
 
@@ -189,15 +220,15 @@ func changedValues(before map[string]string, ch admin.ConfigChange) (map[string]
 }
 
 // RestartNode implements adminserver.Configuration.
-func (c configAPI) RestartNode(ctx context.Context, name string) error {
-	to, err := clusteradmin.FindNode(c.n.members.State(), name)
+func (c *Service) RestartNode(ctx context.Context, name string) error {
+	to, err := clusteradmin.FindNode(c.o.Members.State(), name)
 	if err != nil {
 		return err
 	}
-	if to.ID == c.n.dir.Node {
-		return c.n.restartIfPossible(ctx)
+	if to.ID == c.o.Self {
+		return c.restartIfPossible(ctx)
 	}
-	refusal, err := c.n.rpc.Call(ctx, to.ID, methodRestart, nil)
+	refusal, err := c.o.Caller.Call(ctx, to.ID, MethodRestart, nil)
 	if err != nil {
 		return &admin.Error{Code: admin.Unavailable, Message: fmt.Sprintf("node %s was not restarted: %v", name, err)}
 	}
@@ -208,27 +239,24 @@ func (c configAPI) RestartNode(ctx context.Context, name string) error {
 }
 
 // restartIfPossible restarts the node as SIGUSR2 does, unless the next start is known to fail.
-func (n *node) restartIfPossible(ctx context.Context) error {
-	next, err := n.configCopy.next()
+func (c *Service) restartIfPossible(ctx context.Context) error {
+	next, err := c.o.Copy.Next()
 	if err == nil {
 		err = checkStartFiles(next)
 	}
 	if err != nil {
-		return invalidRequest("node %s would not start again: %s", n.dir.Node.Short(), oneLine(err))
+		return invalidRequest("node %s would not start again: %s", c.o.Self.Short(), oneLine(err))
 	}
-	n.log.LogAttrs(ctx, slog.LevelInfo, "an operator restarts this node")
-	n.restart()
+	c.o.Logger.LogAttrs(ctx, slog.LevelInfo, "an operator restarts this node")
+	c.o.Restart()
 	return nil
 }
 
 // checkStartFiles reads the key and certificate files that a start needs.
 func checkStartFiles(next *config.Loaded) error {
-	if path := next.EncryptionKeyFile; path != "" {
-		if !isRegularOrMissing(path) {
-			return fmt.Errorf("encryption_key_file %s can be read only once", path)
-		}
-		if err := readKeyFileState(path).err; err != nil {
-			return fmt.Errorf("read encryption_key_file: %w", err)
+	if next.EncryptionKeyFile != "" {
+		if err := keyrotation.CheckKeyFile(next.EncryptionKeyFile); err != nil {
+			return err
 		}
 	}
 	_, err := certfile.Open(next.TLSCertFile, next.TLSKeyFile, slog.New(slog.DiscardHandler))

@@ -1,8 +1,9 @@
-package node
+package keyrotation
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"slices"
@@ -13,7 +14,6 @@ import (
 	"grange/internal/lib/cadence"
 	"grange/internal/lib/seal"
 	"grange/internal/lib/textfile"
-	"grange/internal/node/datadir"
 	"grange/internal/ops/health"
 )
 
@@ -23,9 +23,9 @@ const (
 	secretsCheckInterval = 10 * time.Second
 )
 
-// keyWatch notices that a running node lacks encryption keys, or would lack them after a restart.
-type keyWatch struct {
-	n       *node
+// Watch notices that a running node lacks encryption keys, or would lack them after a restart.
+type Watch struct {
+	o       Options
 	file    atomic.Pointer[keyFileState]
 	secrets atomic.Pointer[secretsState]
 }
@@ -44,9 +44,9 @@ type secretsState struct {
 	missingKeys       []string
 }
 
-// run reads the key file again and again until ctx ends. A pipe can be read only once, and is not watched.
-func (w *keyWatch) run(ctx context.Context) error {
-	path := w.n.c.EncryptionKeyFile
+// Run reads the key file again and again until ctx ends. A pipe can be read only once, and is not watched.
+func (w *Watch) Run(ctx context.Context) error {
+	path := w.o.KeyFile
 	if info, err := os.Stat(path); path == "" || err == nil && !info.Mode().IsRegular() {
 		return nil
 	}
@@ -60,10 +60,22 @@ func (w *keyWatch) run(ctx context.Context) error {
 		}
 		now := readKeyFileState(path)
 		if before := w.file.Swap(now); now.err != nil && (before == nil || before.err == nil) {
-			w.n.log.LogAttrs(ctx, slog.LevelError, "encryption_key_file cannot be read: put it back before the node stops",
+			w.o.Logger.LogAttrs(ctx, slog.LevelError, "encryption_key_file cannot be read: put it back before the node stops",
 				slog.String("path", path), slog.Any("error", now.err))
 		}
 	}
+}
+
+// CheckKeyFile reports why a node could not read its keys from path at its next start.
+func CheckKeyFile(path string) error {
+	info, err := os.Stat(path)
+	if err == nil && !info.Mode().IsRegular() {
+		return fmt.Errorf("encryption_key_file %s can be read only once", path)
+	}
+	if err := readKeyFileState(path).err; err != nil {
+		return fmt.Errorf("read encryption_key_file: %w", err)
+	}
+	return nil
 }
 
 func readKeyFileState(path string) *keyFileState {
@@ -72,12 +84,12 @@ func readKeyFileState(path string) *keyFileState {
 		return &keyFileState{err: err}
 	}
 	ring, err := seal.ParseRing(text)
-	return &keyFileState{keys: datadir.KeyIDs(ring), err: err}
+	return &keyFileState{keys: seal.KeyIDs(ring), err: err}
 }
 
-// scanSecrets counts the secrets of the catalog that this node cannot decrypt, if the catalog has changed.
-func (w *keyWatch) scanSecrets(ctx context.Context) {
-	v := w.n.catalog.View()
+// ScanSecrets counts the secrets of the catalog that this node cannot decrypt, if the catalog has changed.
+func (w *Watch) ScanSecrets(ctx context.Context) {
+	v := w.o.Catalog.View()
 	revision, err := v.Revision()
 	last := w.secrets.Load()
 	if err != nil || last != nil && (last.revision == revision || time.Since(last.at) < secretsCheckInterval) {
@@ -85,10 +97,10 @@ func (w *keyWatch) scanSecrets(ctx context.Context) {
 	}
 	counts, total, err := v.SecretKeys()
 	if err != nil {
-		w.n.log.LogAttrs(ctx, slog.LevelWarn, "the catalog's secrets cannot be listed", slog.Any("error", err))
+		w.o.Logger.LogAttrs(ctx, slog.LevelWarn, "the catalog's secrets cannot be listed", slog.Any("error", err))
 		return
 	}
-	now, own := &secretsState{revision: revision, at: time.Now(), total: total}, datadir.KeyIDs(w.n.ring)
+	now, own := &secretsState{revision: revision, at: time.Now(), total: total}, seal.KeyIDs(w.o.Ring)
 	for key, count := range counts {
 		if !slices.Contains(own, key.String()) {
 			now.unreadable += count
@@ -102,25 +114,26 @@ func (w *keyWatch) scanSecrets(ctx context.Context) {
 var errKeysMissing = errors.New("this node cannot decrypt the cluster's secrets: give it the cluster's " +
 	"encryption_key_file")
 
-// unusable is errKeysMissing if the node cannot decrypt most secrets, and so fails most logins. A few secrets under a
+// Unusable is errKeysMissing if the node cannot decrypt most secrets, and so fails most logins. A few secrets under a
 // lost key must not take every node of a cluster out of service.
-func (w *keyWatch) unusable() error {
+func (w *Watch) Unusable() error {
 	if s := w.secrets.Load(); s != nil && 2*s.unreadable > s.total {
 		return errKeysMissing
 	}
 	return nil
 }
 
-func (w *keyWatch) findings(time.Time) (all []health.Finding) {
+// Findings report unreadable secrets, and a key file that has changed or is lost.
+func (w *Watch) Findings(time.Time) (all []health.Finding) {
 	if s := w.secrets.Load(); s != nil && s.unreadable > 0 {
 		state := health.Degraded
-		if w.unusable() != nil {
+		if w.Unusable() != nil {
 			state = health.Critical
 		}
 		all = append(all, health.Found(state, "secrets-unreadable", s.unreadable, s.total,
 			strings.Join(s.missingKeys, ", ")).Advise("do.same-key"))
 	}
-	file, loaded := w.file.Load(), datadir.KeyIDs(w.n.ring)
+	file, loaded := w.file.Load(), seal.KeyIDs(w.o.Ring)
 	switch {
 	case file == nil || slices.Equal(file.keys, loaded):
 	case file.err != nil:
@@ -141,10 +154,10 @@ func isAboutFirstKey(f health.Finding) bool {
 }
 
 // lacksNeededKey reports whether a list of keys lacks one that the node has loaded and that may still be in use.
-func (w *keyWatch) lacksNeededKey(keys []string) bool {
-	needed := datadir.KeyIDs(w.n.ring)
-	record, err := readRotation(w.n.catalog.View())
-	if err == nil && record != nil && record.Epochs[w.n.dir.Node.String()] == w.n.dir.KeyEpoch() {
+func (w *Watch) lacksNeededKey(keys []string) bool {
+	needed := seal.KeyIDs(w.o.Ring)
+	record, err := readRotation(w.o.Catalog.View())
+	if err == nil && record != nil && record.Epochs[w.o.Self.String()] == w.o.OwnSettings().KeyEpoch {
 		needed = needed[:1]
 	}
 	return slices.ContainsFunc(needed, func(key string) bool { return !slices.Contains(keys, key) })

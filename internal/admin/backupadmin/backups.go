@@ -1,44 +1,72 @@
-package node
+// Package backupadmin runs a node's backup jobs: those of the admin API, and the scheduled ones.
+package backupadmin
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"sync"
 	"time"
 
 	"grange/internal/admin"
-	"grange/internal/admin/adminserver"
+	"grange/internal/calendar"
+	"grange/internal/cluster/catalog"
 	"grange/internal/lib/id"
 	"grange/internal/lib/kv"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/worker"
-	"grange/internal/node/datadir"
+	"grange/internal/mail/mailbox"
 	"grange/internal/ops/backup"
 	"grange/internal/ops/backup/repo"
 	"grange/internal/ops/backup/target"
-	"grange/internal/ops/health"
+	"grange/internal/store"
 )
 
 // backupPatience is how long a job waits for the one before, such as a list of the backups for the first of a schedule.
 const backupPatience = 10 * time.Second
 
-// backups runs jobs with backups, one at a time.
-type backups struct {
-	n    *node
+// Options connect a Service to its node.
+type Options struct {
+	Self      id.Node
+	Program   string // the version of the program
+	Dir       string // for caches and the scratch store
+	Store     *store.Store
+	Catalog   *catalog.Client
+	Mailboxes *mailbox.Service
+	Calendars *calendar.Service
+	// DiskTight reports that the disk of Dir is nearly full.
+	DiskTight func() bool
+	// Leads reports whether this node leads a group.
+	Leads func(id.Group) bool
+	// RunWorker starts a worker now.
+	RunWorker func(name string)
+	// Go runs a function that the node waits for when it stops.
+	Go func(name string, run func(context.Context) error)
+	// Stopping ends when the node takes no more requests.
+	Stopping context.Context //nolint:containedctx // the lifetime of the node
+	Logger   *slog.Logger
+}
+
+// Service runs backup jobs, one at a time.
+type Service struct {
+	o    Options
 	busy chan struct{} // has one place
 }
 
-var _ adminserver.Backups = (*backups)(nil)
+// New returns a Service. Scheduled backups need its Task.
+func New(o Options) *Service { return &Service{o: o, busy: make(chan struct{}, 1)} }
+
+var errStopping = errors.New("the node is stopping")
 
 // RunBackup carries out a job. It ends early when the node stops; what was done is not lost.
-func (b *backups) RunBackup(
+func (b *Service) RunBackup(
 	ctx context.Context, j admin.BackupJob, tell func(backup.Progress),
 ) (out admin.BackupResult, err error) {
 	if j.Do == "unschedule" {
-		return out, backup.SetSchedule(ctx, b.n.catalog, nil)
+		return out, backup.SetSchedule(ctx, b.o.Catalog, nil)
 	}
 	j.Target.New = j.Do == "init"
 	if j.Do == "init" {
@@ -53,13 +81,13 @@ func (b *backups) RunBackup(
 		return err
 	})
 	if err == nil && j.Do == "schedule" {
-		b.n.runWorker(backupWorker) // the first one is due
+		b.o.RunWorker(WorkerName) // the first one is due
 	}
 	return out, err
 }
 
 // with opens a target for some work.
-func (b *backups) with(
+func (b *Service) with(
 	ctx context.Context, t admin.BackupTarget, tell func(backup.Progress), work func(context.Context, *backup.Job) error,
 ) (err error) {
 	select {
@@ -72,7 +100,7 @@ func (b *backups) with(
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(b.n.stopping, func() { cancel(errStopping) })()
+	defer context.AfterFunc(b.o.Stopping, func() { cancel(errStopping) })()
 	at, err := target.Open(t.Options)
 	if err != nil {
 		return err
@@ -84,14 +112,14 @@ func (b *backups) with(
 		}
 	}()
 	job, err := backup.Open(ctx, backup.Options{
-		Store: b.n.store, Catalog: b.n.catalog, Target: at, Passphrase: t.Passphrase, Program: Version(), Tell: tell,
-		Logger: b.n.log, Mailboxes: b.n.mailboxes, Calendars: b.n.calendars,
-		Scratch: b.openScratch, ScratchFull: b.n.room.IsTight,
-		Holder: repo.Holder{ID: b.n.dir.Node[:], Purpose: "node " + b.n.dir.Node.Short()},
+		Store: b.o.Store, Catalog: b.o.Catalog, Target: at, Passphrase: t.Passphrase, Program: b.o.Program, Tell: tell,
+		Logger: b.o.Logger, Mailboxes: b.o.Mailboxes, Calendars: b.o.Calendars,
+		Scratch: b.openScratch, ScratchFull: b.o.DiskTight,
+		Holder: repo.Holder{ID: b.o.Self[:], Purpose: "node " + b.o.Self.Short()},
 		Cache: func(id string) (kv.Store, error) {
 			var err error
-			cache, err = kv.Open(b.n.dir.File(filepath.Join(datadir.BackupsName, id)),
-				kv.Options{CacheBytes: 8 << 20, MemTableBytes: 4 << 20, Logger: b.n.log})
+			cache, err = kv.Open(filepath.Join(b.o.Dir, id),
+				kv.Options{CacheBytes: 8 << 20, MemTableBytes: 4 << 20, Logger: b.o.Logger})
 			return cache, err
 		},
 	})
@@ -101,28 +129,26 @@ func (b *backups) with(
 	return work(ctx, job)
 }
 
-// scratchName is the folder of the scratch store, below backupsName.
+// scratchName is the folder of the scratch store, below Options.Dir.
 const scratchName = "scratch"
 
-// removeScratch deletes the scratch store, also one that a crash has left.
-func (b *backups) removeScratch() error {
-	return os.RemoveAll(b.n.dir.File(filepath.Join(datadir.BackupsName, scratchName)))
-}
+// RemoveScratch deletes the scratch store below Options.Dir, also one that a crash has left.
+func RemoveScratch(dir string) error { return os.RemoveAll(filepath.Join(dir, scratchName)) }
 
 // openScratch makes the empty database of a scratch store. The caller holds b.busy, so there is only one.
-func (b *backups) openScratch() (_ kv.Store, remove func() error, err error) {
-	if err := b.removeScratch(); err != nil {
+func (b *Service) openScratch() (_ kv.Store, remove func() error, err error) {
+	if err := RemoveScratch(b.o.Dir); err != nil {
 		return nil, nil, err
 	}
-	db, err := kv.Open(b.n.dir.File(filepath.Join(datadir.BackupsName, scratchName)),
-		kv.Options{CacheBytes: 8 << 20, MemTableBytes: 4 << 20, Logger: b.n.log})
+	db, err := kv.Open(filepath.Join(b.o.Dir, scratchName),
+		kv.Options{CacheBytes: 8 << 20, MemTableBytes: 4 << 20, Logger: b.o.Logger})
 	if err != nil {
 		return nil, nil, err
 	}
-	return db, func() error { return errors.Join(db.Close(), b.removeScratch()) }, nil
+	return db, func() error { return errors.Join(db.Close(), RemoveScratch(b.o.Dir)) }, nil
 }
 
-func (b *backups) do(ctx context.Context, j admin.BackupJob, job *backup.Job) (admin.BackupResult, error) {
+func (b *Service) do(ctx context.Context, j admin.BackupJob, job *backup.Job) (admin.BackupResult, error) {
 	switch j.Do {
 	case "backup":
 		made, err := job.Backup(ctx)
@@ -150,9 +176,9 @@ func (b *backups) do(ctx context.Context, j admin.BackupJob, job *backup.Job) (a
 			At: j.At, Keep: j.Keep, DrillDays: j.DrillDays, Target: j.Target.Options, Passphrase: j.Target.Passphrase,
 		}
 		if j.Target.IsLocal() {
-			s.Node = b.n.dir.Node.String()
+			s.Node = b.o.Self.String()
 		}
-		return admin.BackupResult{}, backup.SetSchedule(ctx, b.n.catalog, s)
+		return admin.BackupResult{}, backup.SetSchedule(ctx, b.o.Catalog, s)
 	default:
 		return admin.BackupResult{}, &admin.Error{
 			Code:    admin.Invalid,
@@ -162,7 +188,8 @@ func (b *backups) do(ctx context.Context, j admin.BackupJob, job *backup.Job) (a
 }
 
 const (
-	backupWorker = "backup"
+	// WorkerName is the name of the Task.
+	WorkerName = "backup"
 	// scheduleEvery is how often it is looked whether a backup is due, and watchEvery how often a running one is looked
 	// at.
 	scheduleEvery = time.Minute
@@ -171,16 +198,17 @@ const (
 
 // nightly makes the scheduled backups, beside its worker, whose steps only look after it.
 type nightly struct {
-	*backups
+	*Service
 	mu       sync.Mutex
 	progress backup.Progress
 	done     chan error // of the running backup; nil: there is none
 }
 
-func (b *backups) task() worker.Spec {
-	w := &nightly{backups: b}
+// Task is the worker that makes the scheduled backups.
+func (b *Service) Task() worker.Spec {
+	w := &nightly{Service: b}
 	return worker.Spec{
-		Name: backupWorker, Description: "Makes the scheduled backups", Step: w.step,
+		Name: WorkerName, Description: "Makes the scheduled backups", Step: w.step,
 		Interval: scheduleEvery,
 	}
 }
@@ -194,9 +222,9 @@ func (w *nightly) step(ctx context.Context) (worker.Progress, error) {
 		done := make(chan error, 1)
 		w.done = done
 		// It outlives the step. The node waits for its end before it closes what the backup reads.
-		w.n.run("scheduled backup", func(context.Context) error {
+		w.o.Go("scheduled backup", func(context.Context) error {
 			done <- panics.Do("backup", func() error {
-				return w.with(w.n.stopping, admin.BackupTarget{Options: s.Target, Passphrase: s.Passphrase}, w.tell, s.Nightly)
+				return w.with(w.o.Stopping, admin.BackupTarget{Options: s.Target, Passphrase: s.Passphrase}, w.tell, s.Nightly)
 			})
 			return nil // the next step tells
 		})
@@ -223,11 +251,11 @@ func (w *nightly) tell(p backup.Progress) {
 
 // due is the schedule when this node has to make a backup now.
 func (w *nightly) due(ctx context.Context) (*backup.Schedule, error) {
-	s, err := backup.ScheduleOf(w.n.catalog.View()) // from memory: most nodes never have to do anything
-	if s == nil || err != nil || !s.IsFor(w.n.dir.Node, w.n.leads(id.SystemGroup)) {
+	s, err := backup.ScheduleOf(w.o.Catalog.View()) // from memory: most nodes never have to do anything
+	if s == nil || err != nil || !s.IsFor(w.o.Self, w.o.Leads(id.SystemGroup)) {
 		return nil, err
 	}
-	v, err := w.n.catalog.Read(ctx)
+	v, err := w.o.Catalog.Read(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -235,17 +263,4 @@ func (w *nightly) due(ctx context.Context) (*backup.Schedule, error) {
 		return nil, err
 	}
 	return s, nil
-}
-
-// addStatus tells in a status how the backups are.
-func (b *backups) addStatus(s *admin.Status, now time.Time) {
-	v := b.n.catalog.View()
-	last, err := backup.LastOf(v)
-	schedule, scheduleErr := backup.ScheduleOf(v)
-	drill, drillErr := backup.LastDrillOf(v)
-	if err = errors.Join(err, scheduleErr, drillErr); err != nil {
-		s.Findings = append(s.Findings, health.Found(health.Checking, "backup-unknown", err))
-		return
-	}
-	s.AddBackups(last, schedule, drill, now)
 }

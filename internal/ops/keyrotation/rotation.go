@@ -1,4 +1,6 @@
-package node
+// Package keyrotation rewrites stored data under the first key of encryption_key_file, and tells when the older keys
+// may be removed. It also notices a node that lacks keys, or would lack them after a restart.
+package keyrotation
 
 import (
 	"context"
@@ -10,13 +12,14 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/admin"
 	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/membership"
+	"grange/internal/identity/audit"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
 	"grange/internal/lib/phrase"
+	"grange/internal/lib/seal"
 	"grange/internal/lib/worker"
-	"grange/internal/node/datadir"
 	"grange/internal/ops/health"
 	"grange/internal/store"
 	"grange/internal/store/db"
@@ -29,6 +32,33 @@ const (
 	// rotationRetry is how soon a pass is repeated that found data without a key, which may be deleted by then.
 	rotationRetry = time.Hour
 )
+
+// Options connect a Service to its node.
+type Options struct {
+	Self    id.Node
+	Started time.Time
+	Ring    *seal.Ring // nil: nothing is encrypted
+	KeyFile string
+	Catalog *catalog.Client
+	Members *membership.Directory
+	Store   *store.Store
+	Audit   *audit.Log
+	// Leads reports whether this node leads a group.
+	Leads func(id.Group) bool
+	// OwnSettings has this node's keys and key epoch, and MemberSettings asks all nodes for theirs.
+	OwnSettings    func() *membership.SharedSettings
+	MemberSettings func(context.Context) health.MemberSettings
+	Logger         *slog.Logger
+}
+
+// Service is one node's part in key rotation.
+type Service struct {
+	Watch *Watch
+	o     Options
+}
+
+// New returns a Service. It starts nothing: see Task and Watch.Run.
+func New(o Options) *Service { return &Service{Watch: &Watch{o: o}, o: o} }
 
 // rotationRecord is the proof that nothing but Unopened is encrypted under another key than the first one. It holds for
 // as long as the cluster has the same nodes with the same key epochs.
@@ -72,24 +102,25 @@ func keyEpochs(m health.MemberSettings, writeKey string) (epochs map[string]stri
 
 // keyRotation is the worker that puts everything under the first key of the ring. The leader of the catalog runs it.
 type keyRotation struct {
-	n      *node
+	*Service
 	pass   *store.RewrapPass // nil: none is under way
 	epochs map[string]string // when the pass began
 }
 
-func (n *node) rotationTask() worker.Spec {
+// Task is the worker that rotates the keys.
+func (r *Service) Task() worker.Spec {
 	interval := rotationInterval
-	if len(datadir.KeyIDs(n.ring)) > 1 {
+	if len(seal.KeyIDs(r.o.Ring)) > 1 {
 		interval = rotationActiveInterval
 	}
 	return worker.Spec{
 		Name: "rotation", Description: "Rewrites what is encrypted under an older key of encryption_key_file",
-		Step: (&keyRotation{n: n}).step, Interval: interval, Tranquility: 1,
+		Step: (&keyRotation{Service: r}).step, Interval: interval, Tranquility: 1,
 	}
 }
 
 func (r *keyRotation) step(ctx context.Context) (worker.Progress, error) {
-	if r.n.ring == nil || !r.n.leads(id.SystemGroup) || r.n.members.State().Cluster.Format < format.Five {
+	if r.o.Ring == nil || !r.o.Leads(id.SystemGroup) || r.o.Members.State().Cluster.Format < format.Five {
 		r.pass = nil
 		return r.idle(), nil
 	}
@@ -110,7 +141,7 @@ func (r *keyRotation) step(ctx context.Context) (worker.Progress, error) {
 
 // idle looks again soon after a start, when leaders are still being elected and keys may have changed.
 func (r *keyRotation) idle() worker.Progress {
-	if r.n.ring != nil && time.Since(r.n.started) < time.Minute {
+	if r.o.Ring != nil && time.Since(r.o.Started) < time.Minute {
 		return worker.Progress{Idle: true, Rest: rotationActiveInterval}
 	}
 	return worker.Progress{Idle: true}
@@ -118,11 +149,11 @@ func (r *keyRotation) idle() worker.Progress {
 
 // begin starts a pass if all nodes encrypt with the same key, and no record covers their key epochs.
 func (r *keyRotation) begin(ctx context.Context) error {
-	r.epochs, _, _ = keyEpochs(r.n.askSettings(ctx), r.n.ring.WriteKey().String())
+	r.epochs, _, _ = keyEpochs(r.o.MemberSettings(ctx), r.o.Ring.WriteKey().String())
 	if r.epochs == nil {
 		return nil
 	}
-	last, err := readRotation(r.n.catalog.View())
+	last, err := readRotation(r.o.Catalog.View())
 	if err != nil {
 		return err
 	}
@@ -130,7 +161,7 @@ func (r *keyRotation) begin(ctx context.Context) error {
 		(len(last.Unopened) == 0 || time.Since(last.Ended).Abs() < rotationRetry) {
 		return nil
 	}
-	r.pass, err = r.n.store.NewRewrapPass(ctx)
+	r.pass, err = r.o.Store.NewRewrapPass(ctx)
 	return err
 }
 
@@ -138,17 +169,17 @@ func (r *keyRotation) begin(ctx context.Context) error {
 func (r *keyRotation) finish(ctx context.Context) error {
 	pass := r.pass
 	if pass.Rewrapped > 0 {
-		r.n.log.LogAttrs(ctx, slog.LevelInfo, "objects and items were put under the first encryption key",
+		r.o.Logger.LogAttrs(ctx, slog.LevelInfo, "objects and items were put under the first encryption key",
 			slog.Int64("envelopes", pass.Rewrapped))
 		var err error
-		r.pass, err = r.n.store.NewRewrapPass(ctx)
+		r.pass, err = r.o.Store.NewRewrapPass(ctx)
 		return err
 	}
 	r.pass = nil
-	if _, err := r.n.resealSecrets(ctx); err != nil && !errors.Is(err, catalog.ErrSealed) {
+	if _, err := r.ResealSecrets(ctx); err != nil && !errors.Is(err, catalog.ErrSealed) {
 		return fmt.Errorf("rewrite the catalog's secrets: %w", err)
 	}
-	v, err := r.n.catalog.Read(ctx)
+	v, err := r.o.Catalog.Read(ctx)
 	if err != nil {
 		return err
 	}
@@ -157,50 +188,50 @@ func (r *keyRotation) finish(ctx context.Context) error {
 		return err
 	}
 	done := rotationRecord{Epochs: r.epochs, Unopened: map[string]int64{}, Ended: time.Now().UTC()}
-	delete(secrets, r.n.ring.WriteKey())
+	delete(secrets, r.o.Ring.WriteKey())
 	for key, count := range secrets {
 		done.Unopened[key.String()] += int64(count)
 	}
 	for key, count := range pass.Unopened {
 		done.Unopened[key.String()] += count
 	}
-	return rotationSetting.Set(ctx, r.n.catalog, "", &done)
+	return rotationSetting.Set(ctx, r.o.Catalog, "", &done)
 }
 
-// resealSecrets puts the catalog's secrets under the first key of the ring, unless a node is known to lack that key.
-func (n *node) resealSecrets(ctx context.Context) (sealed int, err error) {
-	if n.ring == nil {
+// ResealSecrets puts the catalog's secrets under the first key of the ring, unless a node is known to lack that key.
+func (r *Service) ResealSecrets(ctx context.Context) (sealed int, err error) {
+	if r.o.Ring == nil {
 		return 0, nil
 	}
-	counts, total, err := n.catalog.View().SecretKeys()
-	if err != nil || counts[n.ring.WriteKey()] == total {
+	counts, total, err := r.o.Catalog.View().SecretKeys()
+	if err != nil || counts[r.o.Ring.WriteKey()] == total {
 		return 0, err
 	}
-	own, members := n.sharedSettings(), n.askSettings(ctx)
+	own, members := r.o.OwnSettings(), r.o.MemberSettings(ctx)
 	if slices.ContainsFunc(members.Answered(), func(node string) bool { return !members[node].CanRead(own) }) {
 		return 0, nil // the status names that node
 	}
-	if err := n.people.AuditLog().Pin(ctx); err != nil {
+	if err := r.o.Audit.Pin(ctx); err != nil {
 		return 0, fmt.Errorf("keep the order of the audit log: %w", err)
 	}
-	return n.catalog.Reseal(ctx)
+	return r.o.Catalog.Reseal(ctx)
 }
 
-// addEncryptionStatus tells in a status how the nodes' keys agree, and whether older keys may be removed.
-func (n *node) addEncryptionStatus(s *admin.Status, members health.MemberSettings) {
+// AddStatus tells in a status how the nodes' keys agree, and whether older keys may be removed.
+func (r *Service) AddStatus(s *health.Status, members health.MemberSettings) {
 	s.Findings = append(s.Findings, members.CheckKeys()...)
 	s.Warnings = append(s.Warnings, members.CheckDifferences()...)
-	if n.ring == nil {
+	if r.o.Ring == nil {
 		s.Warnings = append(s.Warnings, health.Found(health.Healthy, "not-encrypted").Advise("do.set-key-file"))
 		return
 	}
-	keys := datadir.KeyIDs(n.ring)
-	s.Encryption = &admin.Encryption{Key: keys[0], OtherKeys: keys[1:]}
+	keys := seal.KeyIDs(r.o.Ring)
+	s.Encryption = &health.Encryption{Key: keys[0], OtherKeys: keys[1:]}
 	epochs, silent, different := keyEpochs(members, keys[0])
-	last, err := readRotation(n.catalog.View())
+	last, err := readRotation(r.o.Catalog.View())
 	var keep phrase.Phrase
 	switch {
-	case n.members.State().Cluster.Format < format.Five:
+	case r.o.Members.State().Cluster.Format < format.Five:
 		keep = phrase.New("rotation.upgrade")
 	case len(different) > 0:
 		keep = phrase.New("rotation.different", shortIDs(different))
@@ -229,4 +260,13 @@ func (n *node) addEncryptionStatus(s *admin.Status, members health.MemberSetting
 	default:
 		s.Warnings = append(s.Warnings, health.Found(health.Healthy, "keys-in-use", keep))
 	}
+}
+
+// shortIDs joins the ids of nodes for a sentence.
+func shortIDs(nodes []string) string {
+	short := make([]string, len(nodes))
+	for i, node := range nodes {
+		short[i] = health.ShortID(node)
+	}
+	return strings.Join(short, ", ")
 }
