@@ -68,8 +68,30 @@ func (n *node) ownStatus(ctx context.Context) health.NodeReport {
 	return out
 }
 
-// clusterFacts asks all reachable nodes for their status.
+// While a group is electing, the nodes are asked again every electionPoll, for at most electionWait.
+const (
+	electionPoll = 250 * time.Millisecond
+	electionWait = 2 * time.Second
+)
+
+// clusterFacts asks all reachable nodes for their status. It waits briefly for a group that is changing its leader, so
+// that a routine leadership transfer is not reported as an outage.
 func (n *node) clusterFacts(ctx context.Context) health.ClusterFacts {
+	deadline := time.Now().Add(electionWait)
+	for {
+		facts := n.askCluster(ctx)
+		if !facts.Electing() || time.Now().After(deadline) {
+			return facts
+		}
+		select {
+		case <-ctx.Done():
+			return facts
+		case <-time.After(electionPoll):
+		}
+	}
+}
+
+func (n *node) askCluster(ctx context.Context) health.ClusterFacts {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	s := n.members.State()

@@ -112,6 +112,27 @@ func (f ClusterFacts) groupStatus() []GroupStatus {
 	return all
 }
 
+// Electing reports a group that has no leader although a majority of its voters has answered. It is then most likely in
+// the middle of a leadership transfer or an election.
+func (f ClusterFacts) Electing() bool {
+	answered := map[string]bool{}
+	for i, info := range f.Nodes {
+		answered[info.ID] = f.Answers[i].Err == nil
+	}
+	return slices.ContainsFunc(f.groupStatus(), func(g GroupStatus) bool {
+		voters, present := 0, 0
+		for _, m := range g.Members {
+			if m.Voter {
+				voters++
+			}
+			if m.Voter && answered[m.Node] && !m.SetAside {
+				present++
+			}
+		}
+		return g.Leader == "" && present > voters/2
+	})
+}
+
 // sumHints adds up the hints that all nodes keep, for each node that is a member.
 func sumHints(nodes []NodeInfo, answers []NodeAnswer) (all []PendingHints) {
 	sums := map[string]*PendingHints{}
