@@ -84,7 +84,7 @@ func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
 		wanted[key] = true
 	}
 	code := sources(t)
-	use := regexp.MustCompile(`\bt "([^"]+)"|(?:Refusal|[sS]ay)\("([^"]+)"[,)]`)
+	use := regexp.MustCompile(`\bt "([^"]+)"|(?:FormError|[sS]ay)\("([^"]+)"[,)]`)
 	for _, m := range use.FindAllStringSubmatch(code, -1) {
 		wanted[m[1]+m[2]] = true
 	}

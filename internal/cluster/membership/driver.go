@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -102,21 +104,16 @@ func (r *Driver) look(ctx context.Context) error {
 	}
 	r.watch(time.Now(), leading, state)
 	away := r.away(state, time.Now())
-	settled, decides := true, false
+	decides := false
 	for _, s := range leading {
 		if s.Group == id.SystemGroup {
 			decides = true
 			errs = append(errs, r.carryOut(ctx, plan(state, away)), r.withdrawer.Look(ctx),
 				r.ratchet.look(ctx, state, time.Now()))
 		}
-		group, ok := state.Groups[s.Group]
-		if !ok {
-			continue
-		}
-		changed, err := r.adjust(ctx, s, group)
-		settled = settled && !changed
-		errs = append(errs, err)
 	}
+	settled, err := r.adjustAll(ctx, leading, state)
+	errs = append(errs, err)
 	if !decides {
 		r.ratchet.rest()
 	}
@@ -171,6 +168,21 @@ func (r *Driver) carryOut(ctx context.Context, steps []step) error {
 		r.o.Directory.Wake()
 	}
 	return nil
+}
+
+// adjustAll adjusts the groups concurrently, because each change first waits for its group's read leases to expire. It
+// reports whether no group had anything to change.
+func (r *Driver) adjustAll(ctx context.Context, leading []core.Status, state *State) (settled bool, err error) {
+	changed := make([]bool, len(leading))
+	errs := make([]error, len(leading))
+	var wait sync.WaitGroup
+	for i, s := range leading {
+		if want, ok := state.Groups[s.Group]; ok {
+			wait.Go(func() { changed[i], errs[i] = r.adjust(ctx, s, want) })
+		}
+	}
+	wait.Wait()
+	return !slices.Contains(changed, true), errors.Join(errs...)
 }
 
 // adjust makes the group's own membership more like the catalog's record, by one change at most.
