@@ -42,9 +42,10 @@ func TestFilmsInTwoHomesAndLettersInThree(t *testing.T) {
 		s.joins(bob, s.types(ada, "grange node invite --accept"))
 		s.joins(cleo, s.types(ada, "grange node invite --accept"))
 		s.types(ada, "grange layout apply --yes")
-		s.clientsCome(ada, bob, cleo)
 		makeBucket(s.t, s.f, "films")
+		// Before the clients come: their writes between the films would keep segments under the compaction threshold.
 		s.uploadsFilms()
+		s.clientsCome(ada, bob, cleo)
 		s.timePasses()
 	})
 	s.chapter("films are kept in two of them", func(s *story) {
