@@ -151,10 +151,15 @@ func (n *node) routeFindings(ctx context.Context) []health.Finding {
 
 // askPrograms is for the admin API, which may have changed a route just now.
 func (n *node) askPrograms(ctx context.Context, all []admin.Route) {
+	n.reloadRoutes(ctx)
+	n.addUpstreamHealth(ctx, all)
+}
+
+// reloadRoutes takes up the routes that the local replica of the catalog has now.
+func (n *node) reloadRoutes(ctx context.Context) {
 	if err := n.members.Refresh(); err != nil {
 		n.log.LogAttrs(ctx, slog.LevelWarn, "the catalog could not be read again", slog.Any("error", err))
 	}
-	n.addUpstreamHealth(ctx, all)
 }
 
 // addUpstreamHealth fills in the state of each route's upstreams.

@@ -36,7 +36,7 @@ func (n *node) openAdminAPI() {
 		AddAddresses: n.reach.addAdvice, Reachability: n.reach.describe, Affairs: n.affairs, Zones: n.dns,
 		Providers: n.providers,
 		Ready:     n.ready, Names: n.names.current, DrainDisk: n.drainDisk,
-		AskPrograms: n.askPrograms, OwnHost: n.ownHost, Hostnames: n.hostnames(),
+		AskPrograms: n.askPrograms, ReloadRoutes: n.reloadRoutes, OwnHost: n.ownHost, Hostnames: n.hostnames(),
 		History: n.gatherHistory, WorkersAt: n.workersAt, Certificates: n.listCertificates,
 		BucketSettings: n.bucketSettings(), Placement: func() catalog.Layout { return n.members.State().Layout() },
 		Metrics: n.metrics.handler(), MetricsOpen: n.c.MetricsOpen, Token: n.token, Logger: n.log,

@@ -165,7 +165,11 @@ func (s *Server) storeRoute(
 	_, err := s.o.Catalog.SetSetting(ctx, catalog.SettingChange{
 		Name: programs.Setting(to.Host), Value: to.Encode(), Expected: &revision,
 	})
-	return toRoute(to), err
+	if err != nil {
+		return admin.Route{}, err
+	}
+	s.o.ReloadRoutes(ctx)
+	return toRoute(to), nil
 }
 
 // groupsOfLogin checks who is to log in at a route.

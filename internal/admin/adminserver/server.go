@@ -122,6 +122,8 @@ type Options struct {
 	Status func(ctx context.Context) admin.Status
 	// Ready tells why no requests are served, and why none that write; nil: they are. It answers from memory.
 	Ready func() (served, written error)
+	// ReloadRoutes makes this node serve a changed route before the change is acknowledged. It may be nil.
+	ReloadRoutes func(context.Context)
 	// AskPrograms finds out how the programs behind routes are, and writes it there. nil: it stays unknown.
 	AskPrograms func(ctx context.Context, routes []admin.Route)
 	// OwnHost tells whether a host name is one of the cluster itself, which no other program can have. nil: none is.
@@ -161,6 +163,9 @@ func New(o Options) *Server {
 	}
 	if s.o.PeopleURL == nil {
 		s.o.PeopleURL = func() string { return "" }
+	}
+	if s.o.ReloadRoutes == nil {
+		s.o.ReloadRoutes = func(context.Context) {}
 	}
 	if s.o.AskPrograms == nil {
 		s.o.AskPrograms = func(context.Context, []admin.Route) {}
