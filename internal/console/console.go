@@ -70,7 +70,9 @@ type Options struct {
 	Tracer *trace.Tracer
 }
 
-// Server and the types of Options are declared elsewhere, and repeated here under the names by which callers know them.
+// The types of Options and of New's result, under the names by which callers know them.
+//
+//nolint:revive // aliases, documented where they are declared
 type (
 	Server     = shell.Server
 	Events     = shell.Events

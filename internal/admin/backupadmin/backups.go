@@ -100,7 +100,7 @@ func (b *Service) with(
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(b.o.Stopping, func() { cancel(errStopping) })()
+	defer context.AfterFunc(b.o.Stopping, func() { cancel(errStopping) })() //nolint:contextcheck // the node's lifetime
 	at, err := target.Open(t.Options)
 	if err != nil {
 		return err
