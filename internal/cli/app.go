@@ -82,7 +82,8 @@ production, and "grange status" to check the cluster.
 		a.webhookCommand(), a.alertCommand(), a.routeCommand(), a.mailCommand(),
 		a.workerCommand(),
 		a.nodeCommand(), a.layoutCommand(), a.diskCommand(), a.upgradeCommand(), a.recoverCommand(),
-		a.backupCommand(), a.restoreCommand(), a.setupCommand(), a.dnsCommand(), a.reachCommand(),
+		a.backupCommand(), a.restoreCommand(), a.migrateCommand(), a.exportCommand(),
+		a.setupCommand(), a.dnsCommand(), a.reachCommand(),
 		a.inspectCommand(), a.benchCommand(), a.presignCommand(), a.versionCommand(),
 	)
 	a.complete(root)

@@ -137,6 +137,11 @@ func (l *progressLine) show(p backup.Progress) {
 	if p.Bytes > 0 {
 		text += ", " + size(p.Bytes)
 	}
+	l.print(text)
+}
+
+// print replaces the line on a terminal, and adds one to a log.
+func (l *progressLine) print(text string) {
 	if !l.terminal {
 		fmt.Fprintln(l.out, text)
 		return

@@ -9,8 +9,8 @@ import (
 )
 
 // areas are the folders below internal/, from the top. A package imports only from its own area and from later ones.
-const areas = "lint cli node console admin ops dns association calendar mail files s3 web identity netx store cluster " +
-	"raft lib"
+const areas = "lint cli migrate node console admin ops dns association calendar mail files s3 web identity netx " +
+	"store cluster raft lib"
 
 // tier is one layer across the areas. A package belongs to the tier that lists its nearest directory.
 type tier struct {
@@ -26,6 +26,7 @@ type tier struct {
 // comes as an option, an interface or an event, and internal/node connects the two.
 var house = []tier{
 	{name: "commands", packages: "cmd cli test"},
+	{name: "clients of the admin API", packages: "migrate"},
 	{name: "wiring", packages: "node admin/clusteradmin admin/backupadmin ops/keyrotation ops/inspect ops/bench"},
 	{name: "settings", packages: "node/config"},
 	{

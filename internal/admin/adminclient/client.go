@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"net/url"
 	"time"
@@ -33,6 +34,11 @@ const (
 	maxResponseBytes = 64 << 20
 	// callTimeout bounds a call over the network that is not streamed.
 	callTimeout = 2 * time.Minute
+
+	connectTimeout = 30 * time.Second
+	idleTimeout    = 90 * time.Second
+	// maxIdleConnections lets the concurrent calls of a migration reuse their connections.
+	maxIdleConnections = 32
 )
 
 // Client calls the admin API of one node. Its methods return *admin.Error for what the node refused, and
@@ -45,7 +51,12 @@ type Client struct {
 
 // New returns a client of the node whose API is at base, such as http://127.0.0.1:3903.
 func New(base, token string) *Client {
-	return &Client{base: base, token: token, http: &http.Client{Timeout: callTimeout}}
+	transport := &http.Transport{
+		Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true,
+		DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
+		TLSHandshakeTimeout: connectTimeout, IdleConnTimeout: idleTimeout, MaxIdleConnsPerHost: maxIdleConnections,
+	}
+	return &Client{base: base, token: token, http: &http.Client{Transport: transport, Timeout: callTimeout}}
 }
 
 // As returns a client within the process for a signed-in person. Its requests pass through api like those from the
@@ -174,10 +185,10 @@ func (c *Client) stream(req *http.Request) (*http.Response, error) {
 
 func (c *Client) decode(body io.Reader, out any) error {
 	raw, err := io.ReadAll(io.LimitReader(body, maxResponseBytes))
-	if err == nil {
-		err = json.Unmarshal(raw, out)
-	}
 	if err != nil {
+		return fmt.Errorf("%w: read the answer of %s: %w", ErrUnreachable, c.base, err)
+	}
+	if err := json.Unmarshal(raw, out); err != nil {
 		return fmt.Errorf("read the answer of %s: %w", c.base, err)
 	}
 	return nil

@@ -1,0 +1,46 @@
+package planfile
+
+import (
+	"context"
+)
+
+// Plan is the content of a plan file.
+type Plan struct {
+	Nodes []Node `toml:"nodes,omitempty"`
+
+	// 1. People []accounts.Config `toml:"people,omitempty"`
+
+	// 2. Buckets
+
+	// 3. Mail
+
+	// 4. Calendars, Files
+
+	// 5. Register
+}
+
+// addSources lists the sources in the order in which they run: people first, because the others refer to them.
+func (p *Plan) addSources(list *sourceList) {
+	// 1. addEntries(list, "people", p.People, accounts.New)
+
+	// 2. buckets
+
+	// 3. mail
+
+	// 4. calendars, files
+
+	// 5. register
+}
+
+// exportAreas exports each area, and fills the plan with the entries that read it back.
+func (p *Plan) exportAreas(ctx context.Context, e *exporter) {
+	// 1. p.People = exportArea(ctx, e, "people", accounts.Export)
+
+	// 2. buckets
+
+	// 3. mail
+
+	// 4. calendars, files
+
+	// 5. register
+}
