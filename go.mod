@@ -38,13 +38,14 @@ require (
 	github.com/leonelquinteros/gotext v1.7.2
 	github.com/libdns/libdns v1.1.1
 	github.com/mholt/acmez/v3 v3.1.7
-	github.com/miekg/dns v1.1.73
 	github.com/microcosm-cc/bluemonday v1.0.27
+	github.com/miekg/dns v1.1.73
 	github.com/migadu/go-managesieve v0.1.7
 	github.com/migadu/go-sieve v1.5.5
 	github.com/minio/crc64nvme v1.1.1
 	github.com/minio/minio-go/v7 v7.4.1
 	github.com/pelletier/go-toml/v2 v2.4.3
+	github.com/pierrec/lz4/v4 v4.1.28
 	github.com/pires/go-proxyproto v0.15.0
 	github.com/pkg/sftp v1.13.13
 	github.com/pquerna/otp v1.5.0
