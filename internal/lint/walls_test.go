@@ -37,8 +37,9 @@ var house = []tier{
 	},
 	{name: "diagnosis", packages: "ops/health"},
 	{
-		name:       "what frontends share",
-		packages:   "netx/tcpserver netx/sigv4 netx/content netx/exchange netx/longpoll identity/auth files/dav",
+		name: "what frontends share",
+		packages: "netx/frontend netx/tcpserver netx/sigv4 netx/content netx/exchange netx/longpoll identity/auth " +
+			"files/dav",
 		callsStore: true,
 	},
 	{

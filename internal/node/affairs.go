@@ -14,7 +14,7 @@ import (
 // openAffairs costs nothing until the association wants it.
 func (n *node) openAffairs() {
 	n.affairs = association.New(association.Options{
-		Store: n.store, Catalog: n.catalog, People: n.people, MTA: n.mta, Name: n.c.ConsoleName, URL: n.consoleURL(),
+		Store: n.store, Catalog: n.catalog, People: n.people, MTA: n.mta, Name: n.c.ConsoleName, URL: n.urls.ConsoleURL(),
 		Language: console.Language, Now: n.clocks.NowOrLocal, Logger: n.log,
 	})
 }

@@ -28,7 +28,7 @@ func (n *node) openAlerts(context.Context) error {
 		},
 		Report: func(ctx context.Context) alert.Report {
 			s := n.status(ctx)
-			return s.AlertReport(time.Now(), n.names.current())
+			return s.AlertReport(time.Now(), n.observer.Names.Current())
 		},
 		Call: func(ctx context.Context, to id.Node, request []byte) ([]byte, error) {
 			return n.rpc.Call(ctx, to, methodAlerts, request)

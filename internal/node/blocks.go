@@ -21,6 +21,7 @@ import (
 	"grange/internal/lib/spool"
 	"grange/internal/mail/mta"
 	"grange/internal/mail/mta/resolver"
+	"grange/internal/node/telemetry"
 	"grange/internal/store"
 	"grange/internal/store/notify/webhook"
 	"grange/internal/web/site"
@@ -45,8 +46,9 @@ func (n *node) shareBlocks(context.Context) (err error) {
 		Events: replicated.Events{
 			Missing: n.suspect, Corrupt: n.suspect,
 			Unwritten: func(other id.Node, _ block.Address, err error) {
-				n.metrics.trouble.WithLabelValues(troubleOwed).Inc()
-				n.tell(troubleHint, "a hint that a node lacks a copy could not be written: repair will find the copy",
+				n.observer.Count(telemetry.TroubleOwed)
+				n.observer.Tell(telemetry.TroubleHint,
+					"a hint that a node lacks a copy could not be written: repair will find the copy",
 					slog.String("node", other.Short()), slog.Any("error", err))
 			},
 		},
@@ -80,18 +82,18 @@ func (n *node) buildStore(context.Context) error {
 	n.passwords = password.NewHasher(n.budget.passwords)
 	n.people = people.New(people.Options{
 		Store: n.store, Catalog: n.catalog, Passwords: n.passwords, Now: n.clocks.NowOrLocal, Gateway: n.c.Gateway,
-		LoginFailed: n.failedLoginEvents(), HostedAddresses: mta.HostedAddresses,
+		LoginFailed: n.observer.FailedLoginEvents(), HostedAddresses: mta.HostedAddresses,
 	})
 	n.sites = site.New(site.Options{
 		Store: n.store, Catalog: n.catalog, Domain: n.c.WebDomain, Passwords: n.passwords, People: n.people,
-		Names: n.hostnames(), LookupTXT: resolver.Resolver{Server: n.c.MailResolver}.LookupTXT,
+		Names: n.urls.Hostnames(), LookupTXT: resolver.Resolver{Server: n.c.MailResolver}.LookupTXT,
 	})
 	n.files = files.New(files.Options{
 		Store: n.store, People: n.people, Passwords: n.passwords, Now: n.clocks.NowOrLocal,
 		Spool: spool.New(n.c.DataDir, n.budget.documents/8, files.SpoolBytes),
 	})
 	n.openMailboxes()
-	n.hosts = &signin.Hosts{People: n.people, Pages: n.consoleURL, Route: n.loginRoute, Logger: n.log}
+	n.hosts = &signin.Hosts{People: n.people, Pages: n.urls.ConsoleURL, Route: n.loginRoute, Logger: n.log}
 	n.notifier = n.store.NewNotifier(n.groups.Groups)
 	n.accessLog = n.newAccessLog()
 	return nil
@@ -128,7 +130,6 @@ func (n *node) leads(g id.Group) bool {
 // startRepair compares this node's blocks with what the index names from now on.
 func (n *node) startRepair(context.Context) error {
 	n.rpc.Methods.Handle(repair.NewServer(n.meta, n.groups).Handlers())
-	var lost seldom
 	if n.dir.Copied {
 		if err := repair.Distrust(n.meta); err != nil {
 			return err
@@ -138,26 +139,7 @@ func (n *node) startRepair(context.Context) error {
 		Self: n.dir.Node, Local: n.keeper, State: n.meta, Groups: n.groups, Router: n.members, Caller: n.rpc,
 		Directory: repair.CatalogDirectory{Catalog: n.catalog}, Fetcher: fetcher{n.shared}, Layout: n.heldHere, Pace: n.pace,
 		Settle: n.settle, Alive: n.alive,
-		Events: repair.Events{
-			RoundEnded: func(r repair.Report) {
-				n.log.LogAttrs(context.Background(), slog.LevelInfo, "blocks were compared with the index",
-					slog.String("reason", r.Reason),
-					slog.Bool("proven", r.Proven()), slog.Int64("missing_blocks", r.Missing.Blocks),
-					slog.Int64("fetched_blocks", r.Fetched.Blocks))
-			},
-			Replaced: func(a block.Address) {
-				n.log.LogAttrs(context.Background(), slog.LevelWarn, "a bad or missing copy was replaced",
-					slog.String("block", a.Hash.String()))
-			},
-			Lost: func(a block.Address) {
-				if !lost.due() { // a lost disk may have had millions
-					n.metrics.trouble.WithLabelValues(troubleLost).Inc()
-					return
-				}
-				n.tell(troubleLost, "no good copy of a block can be found: \"grange status\" tells how many there are",
-					slog.String("block", a.Hash.String()), slog.Uint64("bucket_id", uint64(a.Bucket)))
-			},
-		},
+		Events:   n.observer.RepairEvents(),
 		Settings: repair.Settings{FetchBytes: n.budget.background},
 	})
 	if err != nil {

@@ -1,11 +1,5 @@
 package node
 
-import (
-	"math"
-	"os"
-	"runtime/debug"
-)
-
 // budget shares the memory that the operator grants out among the parts. All are in bytes but requests.
 type budget struct {
 	metaCache    int64  // blocks of the metadata
@@ -53,20 +47,3 @@ func newBudget(memory int64, blockDirs int) budget {
 }
 
 func clamp(n, least, most int64) int64 { return min(max(n, least), most) }
-
-// outsideHeap is what the garbage collector must leave free: for the pages of the program itself, which it does not
-// count, and for the passwords that begin to be hashed while it collects.
-const outsideHeap = 64 << 20
-
-// limitMemory keeps the process within memory, unless GOMEMLIMIT sets a limit. It returns the limit.
-func limitMemory(memory int64) int64 {
-	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(memory - min(outsideHeap, memory/6))
-		return memory
-	}
-	limit := debug.SetMemoryLimit(-1)
-	if limit == math.MaxInt64 {
-		return memory
-	}
-	return limit
-}

@@ -4,12 +4,9 @@ import (
 	"context"
 	"crypto/x509"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"grange/internal/lib/textfile"
 	"grange/internal/node/config"
@@ -26,7 +23,7 @@ func (n *node) openCertificates() error {
 		return nil
 	}
 	o.Email, o.Directory, o.Profile = n.c.ACMEEmail, n.c.ACMEDirectory, n.c.ACMEProfile
-	o.Addresses, o.Events, o.Logger = n.memberAddresses, n.certificateEvents(), n.log
+	o.Addresses, o.Events, o.Logger = n.memberAddresses, n.observer.CertificateEvents(), n.log
 	o.Zones = n.dns
 	if n.c.ACMECAFile != "" {
 		more, err := textfile.Read(n.c.ACMECAFile)
@@ -55,7 +52,7 @@ func (n *node) openCertificates() error {
 // hasName is nil for a name that visitors find something under: a site, or another program. Of the names that a route
 // with a star takes there is no end, so that only a certificate with a star serves them.
 func (n *node) hasName(ctx context.Context, host string) error {
-	if n.routes.Route(host) != nil || n.isOwnName(host) {
+	if n.routes.Route(host) != nil || n.urls.IsAPIName(host) || n.isMailName(host) {
 		return nil
 	}
 	_, domain, _ := strings.Cut(host, ".")
@@ -66,42 +63,6 @@ func (n *node) hasName(ctx context.Context, host string) error {
 		return nil
 	}
 	return n.sites.Serves(ctx, host)
-}
-
-// certificateEvents makes metrics and logs of what happens with certificates.
-func (n *node) certificateEvents() certificates.Events {
-	orders := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "grange_certificate_orders_total", Help: "Certificates that this node ordered, by outcome.",
-	}, []string{"outcome"})
-	names := prometheus.NewGaugeVec(prometheus.GaugeOpts{
-		Name: "grange_certificates", Help: "Names with a certificate by ACME, and those whose last order failed.",
-	}, []string{"state"})
-	expires := prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "grange_certificate_expiry_seconds", Help: "When the first of the certificates by ACME ends, in Unix time.",
-	})
-	n.metrics.registry.MustRegister(orders, names, expires)
-	return certificates.Events{
-		Ordered: func(o certificates.Order) {
-			attrs := []slog.Attr{
-				slog.String("name", o.Name), slog.Bool("renewed", o.Renewed), slog.Duration("took", o.Took),
-			}
-			if o.Failure != nil {
-				orders.WithLabelValues("failed").Inc()
-				n.log.LogAttrs(context.Background(), slog.LevelWarn, "no certificate",
-					append(attrs, slog.String("why", o.Failure.Why), slog.Time("again", o.Failure.Until))...)
-				return
-			}
-			orders.WithLabelValues("issued").Inc()
-			n.log.LogAttrs(context.Background(), slog.LevelInfo, "new certificate", attrs...)
-		},
-		Checked: func(s certificates.Summary) {
-			names.WithLabelValues("valid").Set(float64(s.Certificates))
-			names.WithLabelValues("failing").Set(float64(s.Failing))
-			if !s.Expires.IsZero() {
-				expires.Set(float64(s.Expires.Unix()))
-			}
-		},
-	}
 }
 
 // certificateFindings tell which names have no certificate, or will have none.

@@ -1,15 +1,11 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"maps"
 	"net/netip"
-	"net/url"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/miekg/dns"
@@ -26,7 +22,7 @@ import (
 func (n *node) openDNS(ctx context.Context) error {
 	n.providers = n.newDNSProviders()
 	n.dns = dnszone.New(dnszone.Options{
-		Catalog: n.catalog, People: n.people, Node: n.dir.Node.String(), Profile: n.dnsProfile(),
+		Catalog: n.catalog, People: n.people, Node: n.dir.Node.String(), Profile: n.urls.DNSProfile(),
 		Serves: n.c.DNSListen != config.Off, Addresses: n.dnsAddresses, MailRecords: n.mta.DNSRecords,
 		Gateway:    n.c.Gateway,
 		AtProvider: n.providers.Covers,
@@ -63,39 +59,9 @@ func (n *node) dnsAddresses() dnszone.Addresses {
 	return at
 }
 
-// dnsProfile is what follows from this node's settings.
-func (n *node) dnsProfile() (p dnszone.Profile) {
-	for _, name := range n.dnsNames() {
-		p.WebHosts = append(p.WebHosts, name.Name)
-	}
-	if n.c.MailHost != "localhost" && n.c.HasMail() {
-		p.MailHost = n.c.MailHost
-		p.MailPorts = n.mailPorts()
-	}
-	if u := n.calendarsURL(); u != nil {
-		port, _ := strconv.ParseUint(cmp.Or(u.Port(), "443"), 10, 16) // it is a listener's
-		p.DAV = dnszone.DAVEndpoint{Host: u.Hostname(), Port: uint16(port), Path: u.Path}
-	}
-	p.Issuer = caaIssuer(&n.c)
-	return p
-}
-
-// caaIssuer is the name by which CAA records know the authority of a node's certificates.
-func caaIssuer(c *config.Config) string {
-	switch directory, _ := url.Parse(c.ACMEDirectory); {
-	case c.TLSCertFile != "":
-		return dnszone.OtherIssuer
-	case c.WebTLSListen == config.Off || c.ACMEEmail+c.ACMEDirectory == "":
-		return ""
-	case c.ACMEDirectory == "" || directory != nil && strings.HasSuffix(directory.Hostname(), ".api.letsencrypt.org"):
-		return "letsencrypt.org"
-	}
-	return dnszone.OtherIssuer
-}
-
 // dnsZoneFindings tell what to change at the registrar. They are about the whole cluster, so only the leader has them.
 func (n *node) dnsZoneFindings(time.Time) []health.Finding {
-	if n.state.Load() != nil { // other nodes ask while this one starts
+	if n.state.Err() != nil { // other nodes ask while this one starts
 		return nil
 	}
 	problems := n.dns.Problems()

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
-	"github.com/prometheus/client_golang/prometheus"
 
 	"grange/internal/dns/dnsprovider"
 	"grange/internal/dns/dnsprovider/backend"
@@ -19,24 +18,10 @@ import (
 
 // newDNSProviders makes the service for zones at DNS providers. The leader of the system group writes to them.
 func (n *node) newDNSProviders() *dnsprovider.Service {
-	syncs := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "grange_dns_provider_syncs_total", Help: "Syncs of a zone with its DNS provider, by result: ok or failed.",
-	}, []string{"dns_zone", "result"})
-	changed := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "grange_dns_provider_changes_total", Help: "Records that successful syncs have changed at a DNS provider.",
-	}, []string{"dns_zone"})
-	n.metrics.registry.MustRegister(syncs, changed)
 	return dnsprovider.New(dnsprovider.Options{
 		Store: dnsprovider.CatalogStore{Catalog: n.catalog}, Cluster: hex.EncodeToString(n.cluster.ID[:]), Logger: n.log,
 		Records: n.dnsRecords, IsNameServer: n.isNameServer, IsWriter: func() bool { return n.leads(id.SystemGroup) },
-		Synced: func(zone string, changes int, err error) {
-			if err != nil {
-				syncs.WithLabelValues(zone, "failed").Inc()
-				return
-			}
-			syncs.WithLabelValues(zone, "ok").Inc()
-			changed.WithLabelValues(zone).Add(float64(changes))
-		},
+		Synced: n.observer.DNSProviderSyncs(),
 	})
 }
 
@@ -76,7 +61,7 @@ func (n *node) isNameServer(host string) bool {
 
 // dnsProviderFindings are told by the writer only, so that each is listed once.
 func (n *node) dnsProviderFindings(time.Time) (all []health.Finding) {
-	if n.state.Load() != nil { // other nodes ask while this one starts
+	if n.state.Err() != nil { // other nodes ask while this one starts
 		return nil
 	}
 	zones, err := n.providers.List()

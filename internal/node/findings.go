@@ -19,8 +19,8 @@ func (n *node) findings(now time.Time) (all []health.Finding) {
 		n.certificateFileFindings,
 		n.configCopy.Findings, n.listenerFindings,
 		n.clockFindings, n.lineFindings, n.placeFindings, n.mailFindings,
-		n.refusals.findings, n.troubles.Check, n.inboundFindings, n.keyFindings, n.rotation.Watch.Findings,
-		n.alertFindings, n.panicFindings, n.reach.findings, n.dnsZoneFindings,
+		n.refusals.findings, n.observer.EventFindings, n.inboundFindings, n.keyFindings, n.rotation.Watch.Findings,
+		n.alertFindings, n.observer.PanicFindings, n.reach.findings, n.dnsZoneFindings,
 		n.dnsProviderFindings, n.portMappingFindings,
 	} {
 		all = append(all, source(now)...)

@@ -13,6 +13,7 @@ import (
 
 	"grange/internal/lib/cadence"
 	"grange/internal/lib/id"
+	"grange/internal/lib/runstate"
 	"grange/internal/ops/health"
 	tlsnet "grange/internal/raft/transport/tls"
 )
@@ -100,8 +101,8 @@ func (h *readinessCheck) leaderless(ctx context.Context) error {
 
 // ready tells why no requests are served, and why none that write; nil: they are.
 func (n *node) ready() (served, written error) {
-	if err := n.state.Load(); err != nil {
-		return *err, *err
+	if err := n.state.Err(); err != nil {
+		return err, err
 	}
 	if err := n.meta.Err(); err != nil {
 		return err, err
@@ -112,7 +113,7 @@ func (n *node) ready() (served, written error) {
 	}
 	why := n.health.why.Load()
 	if why == nil {
-		return errStarting, errStarting
+		return runstate.ErrStarting, runstate.ErrStarting
 	}
 	if *why != nil {
 		return *why, *why

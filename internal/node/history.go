@@ -35,12 +35,12 @@ var historyKey = kv.NodeSpace().Key([]byte{'g'})
 func (n *node) keepHistory(ctx context.Context) error {
 	raw, err := n.meta.Get(historyKey)
 	if err == nil {
-		err = n.history.Decode(raw)
+		err = n.observer.History.Decode(raw)
 	}
 	if err != nil && !errors.Is(err, kv.ErrNotFound) {
 		n.log.LogAttrs(ctx, slog.LevelWarn, "the graphs begin anew", slog.Any("error", err))
 	}
-	recordHistory(ctx, &n.history, n.reading, func() {
+	recordHistory(ctx, &n.observer.History, n.reading, func() {
 		if err := n.saveHistory(); err != nil {
 			n.log.LogAttrs(ctx, slog.LevelWarn, "the graphs could not be saved", slog.Any("error", err))
 		}
@@ -82,7 +82,7 @@ func (n *node) saveHistory() error {
 	if n.room.IsFull() {
 		return nil // the last room is for deletions
 	}
-	raw, err := n.history.Encode(timeseries.Spans...)
+	raw, err := n.observer.History.Encode(timeseries.Spans...)
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (n *node) saveHistory() error {
 
 // tellHistory answers another node, which names a span.
 func (n *node) tellHistory(_ context.Context, _ id.Node, span []byte) ([]byte, error) {
-	return n.history.Encode(timeseries.Span(span))
+	return n.observer.History.Encode(timeseries.Span(span))
 }
 
 // gatherHistory adds up the history of the node that is named, or of all.

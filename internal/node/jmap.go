@@ -3,8 +3,6 @@ package node
 import (
 	"net/http"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	signin "grange/internal/identity/auth"
 	"grange/internal/mail/jmap"
 )
@@ -14,14 +12,10 @@ func (n *node) openJMAP(browsers *signin.Browsers, forContents func(*http.Reques
 	if !n.c.HasMail() {
 		return
 	}
-	calls := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "grange_jmap_calls_total", Help: "JMAP method calls that were answered, by method and result.",
-	}, []string{"method", "result"})
-	n.metrics.registry.MustRegister(calls)
 	n.jmap = jmap.New(jmap.Options{
-		Mailboxes: n.mailboxes, MTA: n.mta, Spool: n.spool, URL: n.consoleURL(), Attempt: browsers.Attempt,
+		Mailboxes: n.mailboxes, MTA: n.mta, Spool: n.spool, URL: n.urls.ConsoleURL(), Attempt: browsers.Attempt,
 		MessageBytes: int64(n.c.MailMessageSize), Memory: n.budget.documents, Logger: n.log,
-		CallEnded: func(method, result string) { calls.WithLabelValues(method, result).Inc() },
+		CallEnded: n.observer.JMAPCalls(),
 	})
 	pages := n.console
 	n.console = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

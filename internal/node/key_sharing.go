@@ -50,7 +50,7 @@ func (n *node) sharesKeys(v catalog.View) bool {
 
 // releaseKeys returns the text of the key file, once the audit log says who gets it.
 func (n *node) releaseKeys(ctx context.Context, to id.Node, a membership.Applicant) ([]byte, error) {
-	if n.state.Load() != nil {
+	if n.state.Err() != nil {
 		return nil, membership.ErrWaiting // the audit log is not open, and the applicant asks again
 	}
 	entry := audit.Entry{Action: audit.MachineGivenKeys, Name: a.Name, Detail: to.String()}

@@ -17,7 +17,7 @@ func (n *node) asked() membership.Rates {
 // mayLead tells why this node should lead no further group; nil when it may.
 func (n *node) mayLead() error {
 	switch {
-	case n.state.Load() != nil:
+	case n.state.Err() != nil:
 		return fmt.Errorf("%w: it is starting or stopping", membership.ErrNoLeadership)
 	case n.room.IsFull():
 		return fmt.Errorf("%w: its disk is full", membership.ErrNoLeadership)

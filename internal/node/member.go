@@ -26,6 +26,7 @@ import (
 	"grange/internal/lib/textfile"
 	"grange/internal/node/config"
 	"grange/internal/node/datadir"
+	"grange/internal/node/telemetry"
 	"grange/internal/raft/raftgroup"
 	"grange/internal/raft/raftgroup/core"
 	"grange/internal/store"
@@ -285,7 +286,7 @@ func (n *node) awaitCatalog(ctx context.Context) (err error) {
 	for {
 		n.cluster, err = n.catalog.View().Cluster()
 		if !errors.Is(err, catalog.ErrNotFound) {
-			n.state.Store(&errStarting)
+			n.state.Start()
 			return err
 		}
 		select {
@@ -295,7 +296,7 @@ func (n *node) awaitCatalog(ctx context.Context) (err error) {
 		}
 		if time.Since(told) > troublePause {
 			told = time.Now()
-			n.state.Store(&errNoCatalog)
+			n.state.Wait(errNoCatalog)
 			n.log.LogAttrs(ctx, slog.LevelWarn, "waiting for the cluster to send its catalog",
 				slog.String("cluster", n.dir.Identity.Cluster))
 		}
@@ -325,7 +326,8 @@ func (n *node) openStored() error {
 
 func (n *node) cannotOpen(g id.Group, err error) {
 	n.unopened.note(g, err)
-	n.tell(troubleQuarantine, "group cannot be opened", slog.Uint64("group", uint64(g)), slog.String("error", err.Error()))
+	n.observer.Tell(telemetry.TroubleQuarantine, "group cannot be opened", slog.Uint64("group", uint64(g)),
+		slog.String("error", err.Error()))
 }
 
 // openGroups opens the groups of which this node became a member. Where an old replica is still leaving, it is called

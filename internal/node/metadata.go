@@ -50,7 +50,7 @@ func (n *node) openMeta(ctx context.Context) error {
 	}
 	db, err := n.openStore(ctx, path, kv.Options{
 		FS: n.room.FS(n.ended.Done()), CacheBytes: n.budget.metaCache, MemTableBytes: memTable,
-		MustExist: n.dir.Identity.Ready || n.dir.Identity.Replica > 0, Logger: n.log, Events: n.metaEvents(),
+		MustExist: n.dir.Identity.Ready || n.dir.Identity.Replica > 0, Logger: n.log, Events: n.observer.MetaEvents(),
 	})
 	if errors.Is(err, kv.ErrMissing) {
 		return &datadir.Error{
@@ -89,7 +89,7 @@ func (n *node) openStore(ctx context.Context, path string, o kv.Options) (*kv.DB
 	for {
 		select {
 		case r := <-opened:
-			n.state.Store(&errStarting)
+			n.state.Start()
 			return r.db, r.err
 		case <-look.C:
 			if n.room.Level() >= diskspace.Halted {
@@ -138,7 +138,7 @@ func (n *node) awaitRoom(ctx context.Context, path string, need func() int64) er
 		}
 		missing := need() - int64(u.AvailBytes)
 		if missing <= 0 {
-			n.state.Store(&errStarting)
+			n.state.Start()
 			return nil
 		}
 		if n.room.Ballast.Whole() && n.room.Ballast.GiveUp() {
@@ -157,7 +157,7 @@ func (n *node) awaitRoom(ctx context.Context, path string, need func() int64) er
 func (n *node) waitForRoom(ctx context.Context, path string, missing int64) {
 	err := fmt.Errorf("the disk with %s is full: make %s free on it, and the node starts by itself", path,
 		humanize.IBytes(uint64(missing)))
-	if before := n.state.Swap(&err); before == &errStarting {
+	if n.state.Wait(err) {
 		n.log.LogAttrs(ctx, slog.LevelError,
 			"the node cannot start yet, its disk is full: make room, and it goes on by itself",
 			slog.String("path", path), slog.Int64("missing_bytes", missing))

@@ -2,12 +2,8 @@ package node
 
 import (
 	"context"
-	"log/slog"
-	"net/netip"
 	"sync"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"grange/internal/console"
 	"grange/internal/lib/id"
@@ -30,9 +26,9 @@ func (n *node) openMTA(context.Context) error {
 			DNS: resolver.Resolver{Server: n.c.MailResolver}, Private: config.Networks(n.c.MailPrivateTargets),
 			Own: n.ownNetworks,
 		},
-		BlockLists: n.c.MailBlockLists, Ports: n.mailPorts(), Language: console.Language,
+		BlockLists: n.c.MailBlockLists, Ports: n.urls.MailPorts(), Language: console.Language,
 		Addresses: n.reach.advised(mailServices), InboundPort: n.reach.smtpVerdict,
-		Traced: n.mailEvents(), IsJunk: n.junk.IsJunk,
+		Traced: n.observer.MailEvents(), IsJunk: n.junk.IsJunk,
 		Arrived: func(ctx context.Context, personID string, c message.Content, vouched bool) error {
 			return n.calendars.Arrived(ctx, personID, c, vouched)
 		},
@@ -56,12 +52,7 @@ func (n *node) startMTA(context.Context) error {
 	if !n.c.HasMail() && !n.showsConsole() && !n.c.HasDAV() {
 		return nil
 	}
-	n.metrics.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "grange_mail_queue_entries", Help: "Messages that wait in the cluster's queue, once for each destination.",
-	}, func() float64 {
-		entries, _ := n.mta.Backlog()
-		return float64(entries)
-	}))
+	n.observer.WatchMailQueue(n.mta)
 	ctx, cancel := context.WithCancel(n.ended)
 	var running sync.WaitGroup
 	running.Go(func() { n.mta.Run(ctx) })
@@ -71,32 +62,6 @@ func (n *node) startMTA(context.Context) error {
 		running.Wait()
 	}
 	return nil
-}
-
-func (n *node) mailPorts() mta.Ports {
-	ports := map[string]uint16{}
-	for _, f := range n.frontends {
-		if at, err := netip.ParseAddrPort(f.listener.Addr().String()); err == nil {
-			ports[f.name] = at.Port()
-		}
-	}
-	return mta.Ports{
-		IMAP: ports["imap"], IMAPTLS: ports["imap_tls"], Submission: ports["submission"],
-		SubmissionTLS: ports["submission_tls"], HTTPS: ports["web_tls"],
-	}
-}
-
-// mailEvents makes metrics and logs of the steps of messages. Who writes to whom is not logged.
-func (n *node) mailEvents() func(mta.Event) {
-	steps := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "grange_mail_steps_total", Help: "Steps of messages at this node: received, refused, delivered, sent, ...",
-	}, []string{"step"})
-	n.metrics.registry.MustRegister(steps)
-	return func(e mta.Event) {
-		steps.WithLabelValues(string(e.Step)).Inc()
-		n.log.LogAttrs(context.Background(), slog.LevelDebug, "mail", slog.String("id", e.ID),
-			slog.String("step", string(e.Step)))
-	}
 }
 
 // A few late messages are the trouble of their recipients; so many, for so long, are probably ours.

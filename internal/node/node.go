@@ -22,6 +22,7 @@ import (
 	"grange/internal/association"
 	"grange/internal/calendar"
 	"grange/internal/calendar/push"
+	"grange/internal/cluster/block"
 	"grange/internal/cluster/block/disk"
 	"grange/internal/cluster/block/remote"
 	"grange/internal/cluster/block/replicated"
@@ -46,8 +47,10 @@ import (
 	"grange/internal/identity/people"
 	"grange/internal/lib/handover"
 	"grange/internal/lib/kv"
+	"grange/internal/lib/memlimit"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/quorum"
+	"grange/internal/lib/runstate"
 	"grange/internal/lib/seal"
 	"grange/internal/lib/spool"
 	"grange/internal/lib/trace"
@@ -58,14 +61,16 @@ import (
 	"grange/internal/mail/mailbox/junk"
 	"grange/internal/mail/mta"
 	"grange/internal/netx/certfile"
+	"grange/internal/netx/frontend"
 	"grange/internal/netx/portmap"
 	"grange/internal/node/clusterconfig"
 	"grange/internal/node/config"
 	"grange/internal/node/datadir"
+	"grange/internal/node/endpoints"
+	"grange/internal/node/telemetry"
 	"grange/internal/ops/alert"
 	"grange/internal/ops/health"
 	"grange/internal/ops/keyrotation"
-	"grange/internal/ops/timeseries"
 	"grange/internal/raft/raftgroup"
 	"grange/internal/s3/k2v"
 	"grange/internal/store"
@@ -96,21 +101,20 @@ var errOwnRestart = fmt.Errorf("%w by request", ErrRestart)
 
 // node is a node on its way up, running, or on its way down.
 type node struct {
-	panics panicRecord
-
-	o       Options
-	c       config.Config
-	log     *slog.Logger
-	budget  budget
-	metrics *metrics
-	tracer  *trace.Tracer // nil without a collector
-	started time.Time
-	limit   int64 // of memory
+	o        Options
+	c        config.Config
+	log      *slog.Logger
+	budget   budget
+	observer *telemetry.Observer
+	tracer   *trace.Tracer // nil without a collector
+	started  time.Time
+	limit    int64 // of memory
 
 	dir          *datadir.Dir
 	token        string
 	cert         *certfile.Pair // nil: none
-	frontends    []*frontend    // of the services, in their order
+	frontends    frontend.Set   // of the services, in their order
+	urls         *endpoints.Directory
 	adminAPI     adminAPI
 	meta         *kv.DB
 	room         *diskspace.Monitor
@@ -121,16 +125,13 @@ type node struct {
 	recovery     *recovery.Coordinator
 	meet         *discovery.Service // nil until the cluster is known
 	reach        reachability
-	names        nameBook
 	refusals     refusals
-	troubles     health.RecentEvents
 	health       readinessCheck
 	membership   expulsionWatch
 	rotation     *keyrotation.Service
 	settings     *clusterconfig.Service
 	growth       *diskspace.Growth
 	alerts       *alert.Alerts
-	history      timeseries.Recorder
 	unopened     unopened
 	clocks       *clock.Majority
 	members      *membership.Directory
@@ -214,14 +215,8 @@ type node struct {
 	stopping context.Context // over when no more requests are taken
 	quit     context.CancelFunc
 
-	state atomic.Pointer[error] // why no requests are served; nil while they are
+	state *runstate.State
 }
-
-// Errors that /health shows.
-var (
-	errStarting = errors.New("the node is starting")
-	errStopping = errors.New("the node is stopping")
-)
 
 // Run starts a node, runs it until ctx ends, and stops it. It returns nil after a clean stop, and the reason when the
 // node cannot start, or cannot go on.
@@ -229,23 +224,23 @@ func Run(ctx context.Context, o Options) (err error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	n := &node{o: o, c: o.Loaded.Config, metrics: newMetrics(), started: time.Now()}
-	n.log = slog.New(namedLog{o.Logger.Handler(), &n.names})
-	defer panics.Observe(n.observePanic)()
-	n.objectsAPI, n.itemEvents = sync.OnceValue(n.newObjectsAPI), sync.OnceValue(n.k2vEvents)
+	n := &node{o: o, c: o.Loaded.Config, state: runstate.New(), started: time.Now()}
+	n.observer = telemetry.New(Version(), o.Logger.Handler())
+	n.log = n.observer.Log
+	defer panics.Observe(n.observer.ObservePanic)()
+	n.objectsAPI, n.itemEvents = sync.OnceValue(n.newObjectsAPI), sync.OnceValue(n.observer.K2VEvents)
 	n.health.n, n.membership.n = n, n
 	n.reach.n = n
 	n.budget = newBudget(int64(n.c.Memory), len(n.c.BlockDirs))
 	n.changes = watch.New()
 	n.quorum = n.newQuorumMonitor()
 	n.peerUp = make(chan struct{}, 1)
-	n.limit = limitMemory(int64(n.c.Memory))
-	n.state.Store(&errStarting)
+	n.limit = memlimit.Set(int64(n.c.Memory))
 	n.configCopy = clusterconfig.NewCopy(o.Loaded, n.log)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	n.restart = func() { cancel(errOwnRestart) }
-	defer n.supervise(ctx)()
+	defer n.state.Supervise(ctx, runstate.SupervisorOptions{Stuck: n.stuck, StopLimit: n.c.StopTimeout, Logger: n.log})()
 	defer func() {
 		err = errors.Join(err, n.close())
 		if errors.Is(context.Cause(ctx), errOwnRestart) {
@@ -375,7 +370,7 @@ func (n *node) openBlocks(ctx context.Context) (err error) {
 		FS: n.room.FS(n.ended.Done()), Node: n.dir.Node, Cluster: n.cluster.ID, Expected: expected,
 		ReserveBytes: int64(n.c.ReserveSpace), QueueBytes: n.budget.blockQueue,
 		Compression: disk.Compression(n.c.Compression),
-		Logger:      n.log, Events: n.diskEvents(),
+		Logger:      n.log, Events: n.observer.DiskEvents(func(a block.Address) { n.suspect(n.dir.Node, a) }),
 	}
 	for _, d := range n.c.BlockDirs {
 		o.Dirs = append(o.Dirs, disk.DirOptions{Path: d.Path, CapacityBytes: int64(d.Capacity)})
@@ -462,15 +457,15 @@ func (n *node) firstStart(ctx context.Context) error {
 // serve begins to answer requests.
 func (n *node) serve(ctx context.Context) error {
 	n.openAdminAPI()
-	n.serveServices(false)
+	n.frontends.Serve(false, n.cert)
 	r := n.runtime()
 	if err := n.dir.WriteRuntime(r); err != nil {
 		return err
 	}
-	n.state.Store(nil)
+	n.state.Serve()
 	n.run("health", n.health.run)
 	n.run("encryption key file", n.rotation.Watch.Run)
-	n.run("pace of the garbage collector", n.paceCollector)
+	n.run("pace of the garbage collector", memlimit.PaceCollector)
 	n.run("growth of the content", func(ctx context.Context) error {
 		return n.growth.Run(ctx, n.storedHere)
 	})
@@ -484,7 +479,7 @@ func (n *node) serve(ctx context.Context) error {
 func (n *node) runtime() datadir.Runtime {
 	urls := map[string]string{}
 	for _, f := range n.frontends {
-		urls[f.name] = f.url(n.cert)
+		urls[f.Name] = f.URL(n.cert)
 	}
 	return datadir.Runtime{
 		Admin: urls["admin"], S3: urls["s3"], Services: urls, PID: os.Getpid(), Started: n.started.UTC(),
@@ -497,7 +492,7 @@ func (n *node) announce(ctx context.Context, r datadir.Runtime) {
 		slog.String("version", Version()), slog.String("node", n.dir.Node.String()), slog.String("data_dir", n.dir.Path),
 	}
 	for _, f := range n.frontends {
-		attrs = append(attrs, slog.String(f.name, r.Services[f.name]))
+		attrs = append(attrs, slog.String(f.Name, r.Services[f.Name]))
 	}
 	n.log.LogAttrs(ctx, slog.LevelInfo, "node is ready", append(attrs, slog.Duration("took", time.Since(n.started)))...)
 	if err := handover.Notify("READY=1"); err != nil {
@@ -516,7 +511,7 @@ func (n *node) stopServing(ctx context.Context) error {
 		n.restarting.Store(true)
 	}
 	n.reach.withdraw(ctx, errors.Is(context.Cause(ctx), ErrRestart))
-	n.state.Store(&errStopping)
+	n.state.Stop()
 	n.quit()
 	atMost := n.c.StopTimeout
 	if recovery.Pending(n.meta) { // what is in flight waits for a majority that is lost
@@ -528,5 +523,8 @@ func (n *node) stopServing(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), atMost)
 	defer cancel()
-	return n.stopServices(ctx, atMost)
+	if n.jmap != nil {
+		n.jmap.EndPush()
+	}
+	return n.frontends.Stop(ctx, atMost)
 }

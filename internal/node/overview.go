@@ -11,6 +11,7 @@ import (
 	"grange/internal/admin/adminserver"
 	"grange/internal/admin/clusteradmin"
 	"grange/internal/lib/id"
+	"grange/internal/lib/runstate"
 	"grange/internal/raft/transport"
 	"grange/internal/s3"
 )
@@ -48,7 +49,7 @@ func (n *node) takeWorkerOrder(_ context.Context, _ id.Node, request []byte) ([]
 	}
 	w := n.running.Load()
 	if w == nil {
-		return nil, errStarting
+		return nil, runstate.ErrStarting
 	}
 	switch o.Action {
 	case "":

@@ -233,8 +233,8 @@ func TestNodeSurvivesAPanicInEachFrontendAndWorker(t *testing.T) {
 		})
 	}
 	for _, s := range new(node).services() {
-		if !probed[strings.TrimSuffix(s.name, "_tls")] {
-			t.Errorf("no panic was injected into the service %s", s.name)
+		if !probed[strings.TrimSuffix(s.Name, "_tls")] {
+			t.Errorf("no panic was injected into the service %s", s.Name)
 		}
 	}
 

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"grange/internal/netx/frontend"
 	"grange/internal/netx/portmap"
 	"grange/internal/node/config"
 	"grange/internal/ops/health"
@@ -41,7 +42,8 @@ func (n *node) startPortMapping(context.Context) error {
 
 // portsToMap are the cluster's port and those of the public listeners, as far as they take IPv4 from other machines.
 func (n *node) portsToMap() []portmap.Port {
-	rpc := portmap.Port{Bound: boundAddress(n.endpoint.Listener), External: boundAddress(n.endpoint.Listener).Port()}
+	bound := frontend.BoundAddress(n.endpoint.Listener)
+	rpc := portmap.Port{Bound: bound, External: bound.Port()}
 	if _, text, err := net.SplitHostPort(n.c.RPCPublicAddr); err == nil {
 		if port, err := strconv.ParseUint(text, 10, 16); err == nil {
 			rpc.External = uint16(port)
@@ -49,15 +51,15 @@ func (n *node) portsToMap() []portmap.Port {
 	}
 	ports := []portmap.Port{rpc}
 	for _, f := range n.frontends {
-		if !slices.Contains(mappedServices, f.name) {
+		if !slices.Contains(mappedServices, f.Name) {
 			continue
 		}
-		p := portmap.Port{Bound: boundAddress(f.listener), External: boundAddress(f.listener).Port()}
-		if public, ok := n.c.PublicPort(f.name); ok {
+		p := portmap.Port{Bound: frontend.BoundAddress(f.Listener), External: frontend.BoundAddress(f.Listener).Port()}
+		if public, ok := n.c.PublicPort(f.Name); ok {
 			p.External = public
 		}
 		ports = append(ports, p)
-		if f.name == "dns" {
+		if f.Name == "dns" {
 			p.UDP = true
 			ports = append(ports, p)
 		}

@@ -17,6 +17,8 @@ import (
 	"grange/internal/cluster/reach"
 	"grange/internal/lib/handover"
 	"grange/internal/lib/id"
+	"grange/internal/lib/runstate"
+	"grange/internal/netx/frontend"
 )
 
 // syncTimeout is how long a start or a stop waits for the other nodes to hear of it.
@@ -51,14 +53,14 @@ func (r *reachability) start(ctx context.Context) error {
 		Members: r.members, Remembered: r.readReports(ctx),
 		Local: func() reach.Local { return r.local(offers) }, Changed: r.logChanges,
 	}
-	if !boundAddress(n.endpoint.Listener).Addr().IsLoopback() { // such a node has no peers on the internet
+	if !frontend.BoundAddress(n.endpoint.Listener).Addr().IsLoopback() { // such a node has no peers on the internet
 		o.Dial = new(net.Dialer).DialContext
 	}
 	m := reach.New(o)
 	r.monitor.Store(m)
 	r.responder.Enable(o.Key, o.Self)
 	n.rpc.Methods.Handle(m.Handlers())
-	n.metrics.registry.MustRegister(reachCollector{r})
+	n.observer.WatchReachability(n.dir.Node, r.Snapshot, publishedAddresses)
 	if slices.ContainsFunc(offers, func(o reach.Offer) bool { return o.Service == "dns" }) {
 		ctx, cancel := context.WithTimeout(ctx, syncTimeout) // the first answers should have the other zones
 		defer cancel()
@@ -86,9 +88,9 @@ func (r *reachability) local(offers []reach.Offer) reach.Local {
 // state says whether clients should be sent to this node.
 func (r *reachability) state() reach.NodeState {
 	switch why, _ := r.n.ready(); {
-	case errors.Is(why, errStarting):
+	case errors.Is(why, runstate.ErrStarting):
 		return reach.Starting
-	case errors.Is(why, errStopping):
+	case errors.Is(why, runstate.ErrStopping):
 		return reach.Stopping
 	case why != nil || r.n.quorum.CutOff():
 		return reach.Unhealthy

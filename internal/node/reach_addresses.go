@@ -19,6 +19,7 @@ import (
 	"grange/internal/lib/cadence"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
+	"grange/internal/netx/frontend"
 	"grange/internal/node/config"
 	"grange/internal/raft/address"
 )
@@ -30,23 +31,17 @@ const (
 	reportsName = "reachability.json"
 )
 
-// boundAddress is where a listener is bound.
-func boundAddress(l net.Listener) netip.AddrPort {
-	at, _ := netip.ParseAddrPort(l.Addr().String()) // all listeners are TCP
-	return netip.AddrPortFrom(at.Addr().Unmap(), at.Port())
-}
-
 // offers are the listeners that the internet may reach. One on loopback counts only with an entry in public.ports,
 // which says that a tunnel or a TCP proxy leads there.
 func (r *reachability) offers() (all []reach.Offer) {
 	for _, f := range r.n.frontends {
-		bound := boundAddress(f.listener)
-		port, named := r.n.c.PublicPort(f.name)
-		_, probed := config.StandardPorts[f.name]
+		bound := frontend.BoundAddress(f.Listener)
+		port, named := r.n.c.PublicPort(f.Name)
+		_, probed := config.StandardPorts[f.Name]
 		if !probed || named && port == 0 || !named && bound.Addr().IsLoopback() {
 			continue
 		}
-		offer := reach.Offer{Listener: reach.Listener{Service: f.name, Port: port}, Bound: bound.Addr()}
+		offer := reach.Offer{Listener: reach.Listener{Service: f.Name, Port: port}, Bound: bound.Addr()}
 		if !named {
 			offer.Port = bound.Port()
 		}
@@ -54,7 +49,7 @@ func (r *reachability) offers() (all []reach.Offer) {
 			offer.Bound = netip.IPv6Unspecified()
 		}
 		all = append(all, offer)
-		if f.name == "dns" {
+		if f.Name == "dns" {
 			offer.UDP = true
 			all = append(all, offer)
 		}
@@ -117,7 +112,7 @@ func (r *reachability) scanAddresses(ctx context.Context) {
 // listensAt tells whether any listener of this node takes connections at an address of the machine.
 func (r *reachability) listensAt(ip netip.Addr) bool {
 	takes := func(bound netip.Addr) bool { return bound.IsUnspecified() || bound == ip }
-	return takes(boundAddress(r.n.endpoint.Listener).Addr()) ||
+	return takes(frontend.BoundAddress(r.n.endpoint.Listener).Addr()) ||
 		slices.ContainsFunc(r.offers(), func(o reach.Offer) bool { return takes(o.Bound) })
 }
 
@@ -128,7 +123,7 @@ func (r *reachability) rpcAddresses(ctx context.Context) []netip.Addr {
 	if err != nil || address.Of(text) != address.Named {
 		return discovery.NumericHosts([]string{text})
 	}
-	if time.Since(r.resolved) < resolveEvery || boundAddress(r.n.endpoint.Listener).Addr().IsLoopback() {
+	if time.Since(r.resolved) < resolveEvery || frontend.BoundAddress(r.n.endpoint.Listener).Addr().IsLoopback() {
 		return r.named
 	}
 	r.resolved = time.Now()

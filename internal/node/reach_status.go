@@ -6,11 +6,8 @@ import (
 	"log/slog"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"grange/internal/admin"
 	"grange/internal/cluster/reach"
@@ -171,48 +168,5 @@ func (r *reachability) logChanges(before, after reach.Snapshot) {
 	if len(closed(after)) > 0 && !slices.Equal(closed(before), closed(after)) {
 		r.n.log.LogAttrs(ctx, slog.LevelWarn, "other zones do not reach these ports",
 			slog.String("ports", strings.Join(closed(after), "; ")))
-	}
-}
-
-var (
-	descPublicPort = gauge("public_port_reached",
-		"1 if other zones reach this node's port, 0 if they do not; absent while it is not verified.",
-		"address", "service", "port", "protocol")
-	descPublished = gauge("public_address_published",
-		"1 if DNS should give a node's public address, as this node sees it.", "node", "zone", "address")
-)
-
-// reachCollector reads the metrics from the snapshot.
-type reachCollector struct{ r *reachability }
-
-// Describe implements prometheus.Collector.
-func (reachCollector) Describe(out chan<- *prometheus.Desc) {
-	out <- descPublicPort
-	out <- descPublished
-}
-
-// Collect implements prometheus.Collector.
-func (c reachCollector) Collect(out chan<- prometheus.Metric) {
-	set := func(d *prometheus.Desc, on bool, labels ...string) {
-		value := 0.0
-		if on {
-			value = 1
-		}
-		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
-	}
-	s := c.r.Snapshot()
-	published := publishedAddresses(s)
-	for _, n := range s.Nodes {
-		for _, a := range n.Addresses {
-			set(descPublished, slices.Contains(published, a.IP), n.ID.Short(), n.Zone, a.IP.String())
-		}
-	}
-	for _, a := range s.Node(c.r.n.dir.Node).Addresses {
-		for _, p := range a.Ports {
-			if p.State == reach.Reached || p.State == reach.Unreached {
-				set(descPublicPort, p.State == reach.Reached, a.IP.String(), p.Service, strconv.Itoa(int(p.Port)),
-					describePort(p).Protocol)
-			}
-		}
 	}
 }

@@ -9,9 +9,6 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"strconv"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"grange/internal/admin"
 	"grange/internal/admin/adminserver"
@@ -32,14 +29,14 @@ func (n *node) startRoutes(context.Context) error {
 		Listeners: func() []net.Addr {
 			all := []net.Addr{n.endpoint.Listener.Addr()}
 			for _, f := range n.frontends {
-				all = append(all, f.listener.Addr())
+				all = append(all, f.Listener.Addr())
 			}
 			return all
 		},
 		OthersMax: n.budget.passed,
 		Proxy: proxy.Options{
 			Trusted: n.trusted, SignIn: n.hosts.SignIn, Quorum: n.quorum,
-			RequestsMax: n.budget.passed, Answered: n.routeAnswered(), Logger: n.log,
+			RequestsMax: n.budget.passed, Answered: n.observer.RouteAnswered(), Logger: n.log,
 		},
 	})
 	n.rpc.Methods.HandleStreams(n.routes.Streams())
@@ -85,20 +82,6 @@ func (n *node) readRoutes() {
 	n.routes.Set(all)
 }
 
-// routeAnswered makes metrics and logs of the requests that were passed on.
-func (n *node) routeAnswered() func(proxy.Answer) {
-	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "grange_route_requests_total", Help: "Requests that were passed on to other programs, by route and status.",
-	}, []string{"route", "status"})
-	n.metrics.registry.MustRegister(requests)
-	return func(a proxy.Answer) {
-		requests.WithLabelValues(a.Route, strconv.Itoa(a.Status)).Inc()
-		n.log.LogAttrs(context.Background(), slog.LevelDebug, "request passed on", slog.String("request_id", a.ID),
-			slog.String("route", a.Route), slog.Int("status", a.Status), slog.Duration("took", a.Took),
-			slog.Any("error", a.Err))
-	}
-}
-
 // routed passes requests on where their host has a route, and leaves the others to the sites.
 func (n *node) routed(sites http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -128,15 +111,10 @@ func (n *node) routeOf(host string) *route.Route {
 
 // loginRoute is routeOf for a whole host name that somebody claims to come from.
 func (n *node) loginRoute(host string) *route.Route {
-	if n.ownHost(host) { // which the front door looks at first, whatever a wildcard says
+	if n.urls.OwnHost(host) { // which the front door looks at first, whatever a wildcard says
 		return nil
 	}
 	return n.routeOf(host)
-}
-
-// ownHost tells whether a host is one under which S3 clients find buckets, or visitors sites.
-func (n *node) ownHost(host string) bool {
-	return under(host, []string{n.c.WebDomain})
 }
 
 // routeFindings tell which routes lead to nobody, in whichever zone.

@@ -1,9 +1,6 @@
 package node
 
-import (
-	"net"
-	"runtime/debug"
-)
+import "runtime/debug"
 
 // version is set by the linker: see the Makefile.
 var version = ""
@@ -17,16 +14,4 @@ func Version() string {
 		return info.Main.Version
 	}
 	return "development"
-}
-
-// reachable is the address at which a listener can be reached from this machine.
-func reachable(a net.Addr) string {
-	host, port, err := net.SplitHostPort(a.String())
-	if err != nil {
-		return a.String()
-	}
-	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
-		host = "127.0.0.1"
-	}
-	return net.JoinHostPort(host, port)
 }

@@ -3,28 +3,25 @@ package node
 import (
 	"context"
 	"crypto/tls"
-	"log/slog"
-	"strconv"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"grange/internal/identity/ldap"
+	"grange/internal/netx/frontend"
 	"grange/internal/node/config"
 )
 
 // ldapService tells other programs who people are, and whether their passwords are right.
-func (n *node) ldapService() service {
-	return service{
-		name: "ldap", address: n.c.LDAPListen, scheme: "ldap",
-		connections: n.budget.connections, strangers: n.budget.strangers / 4,
-		start: func(*frontend) server { return n.ldap },
+func (n *node) ldapService() frontend.Service {
+	return frontend.Service{
+		Name: "ldap", Address: n.c.LDAPListen, Scheme: "ldap",
+		Connections: n.budget.connections, Strangers: n.budget.strangers / 4,
+		Start: func(*frontend.Frontend) frontend.Server { return n.ldap },
 	}
 }
 
 // ldapTLSService does the same over TLS from the start.
-func (n *node) ldapTLSService() service {
+func (n *node) ldapTLSService() frontend.Service {
 	s := n.ldapService()
-	s.name, s.address, s.tls = "ldap_tls", n.c.LDAPTLSListen, true
+	s.Name, s.Address, s.TLS = "ldap_tls", n.c.LDAPTLSListen, true
 	return s
 }
 
@@ -37,33 +34,11 @@ func (n *node) newLDAP(people ldap.Directory) (err error) {
 	}
 	o := ldap.Options{
 		Directory: people, Base: n.c.LDAPBase, Logger: n.log, SearchesMax: n.budget.requests, Memory: n.budget.documents / 4,
-		Events: n.ldapEvents(),
+		Events: n.observer.LDAPEvents(),
 	}
 	if n.cert != nil {
 		o.TLS = &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: n.cert.Get}
 	}
 	n.ldap, err = ldap.New(o)
 	return err
-}
-
-// ldapEvents makes metrics and logs of what the LDAP server tells.
-func (n *node) ldapEvents() ldap.Events {
-	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "grange_ldap_requests_total", Help: "LDAP requests that were answered, by operation and result code.",
-	}, []string{"operation", "code"})
-	seconds := prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "grange_ldap_request_seconds", Help: "Time from the request to the end of the answer, by operation.",
-		Buckets: prometheus.ExponentialBuckets(0.0005, 2.5, 12),
-	}, []string{"operation"})
-	n.metrics.registry.MustRegister(requests, seconds)
-	return ldap.Events{
-		RequestEnded: func(e ldap.RequestEnd) {
-			code := strconv.Itoa(int(e.Code))
-			requests.WithLabelValues(e.Operation, code).Inc()
-			seconds.WithLabelValues(e.Operation).Observe(e.Duration.Seconds())
-			n.log.LogAttrs(context.Background(), slog.LevelDebug, "ldap request", slog.String("operation", e.Operation),
-				slog.String("code", code), slog.String("person", e.Person), slog.Int("entries", e.Entries),
-				slog.Duration("took", e.Duration))
-		},
-	}
 }

@@ -3,11 +3,11 @@ package node
 import (
 	"context"
 	"maps"
-	gometrics "runtime/metrics"
 	"slices"
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/lib/memlimit"
 	"grange/internal/lib/worker"
 	"grange/internal/ops/health"
 )
@@ -19,15 +19,15 @@ func (n *node) status(ctx context.Context) admin.Status {
 		Cluster: n.dir.Identity.Cluster, Started: n.started.UTC(),
 		Region: n.c.Region, DataDir: n.dir.Path,
 		Listeners: admin.Listeners{"rpc": n.endpoint.Address()},
-		Memory:    admin.Memory{Limit: n.limit, Used: memoryUsed()},
+		Memory:    admin.Memory{Limit: n.limit, Used: memlimit.Used()},
 		Groups:    n.groupStatus(), Disks: n.diskStatus(), Public: new(n.reach.describe(ctx, false)),
 		Reads: n.readStatus(),
 	}
 	for _, service := range n.services() {
-		s.Listeners[service.name] = service.address // "off", unless it has a frontend
+		s.Listeners[service.Name] = service.Address // "off", unless it has a frontend
 	}
 	for _, f := range n.frontends {
-		s.Listeners[f.name] = f.listener.Addr().String()
+		s.Listeners[f.Name] = f.Listener.Addr().String()
 	}
 	settings := health.MemberSettings{s.Node: n.sharedSettings()}
 	switch {
@@ -82,13 +82,6 @@ func (n *node) ownEvents() admin.Events {
 		out.Failing = append(out.Failing, admin.FailingWebhook{Name: f.Name, Error: f.Err.Error()})
 	}
 	return out
-}
-
-// memoryUsed is what the Go runtime holds of the system's memory, as its limit counts it.
-func memoryUsed() int64 {
-	samples := []gometrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
-	gometrics.Read(samples)
-	return int64(samples[0].Value.Uint64() - samples[1].Value.Uint64())
 }
 
 func (n *node) groupStatus() []admin.Group {

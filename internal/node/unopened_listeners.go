@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"grange/internal/netx/frontend"
 	"grange/internal/node/config"
 	"grange/internal/ops/health"
 )
@@ -18,9 +19,9 @@ type listenerFailure struct {
 }
 
 // listenWhole is listen, and also fails if the name server's UDP port is taken, which is opened much later.
-func (n *node) listenWhole(ctx context.Context, s service) (*frontend, error) {
-	if s.name == "dns" && n.o.Loaded.Origin("dns.listen") == config.FromCluster {
-		socket, err := new(net.ListenConfig).ListenPacket(ctx, "udp", s.address)
+func (n *node) listenWhole(ctx context.Context, s frontend.Service) (*frontend.Frontend, error) {
+	if s.Name == "dns" && n.o.Loaded.Origin("dns.listen") == config.FromCluster {
+		socket, err := new(net.ListenConfig).ListenPacket(ctx, "udp", s.Address)
 		if err != nil {
 			return nil, err
 		}
@@ -32,13 +33,13 @@ func (n *node) listenWhole(ctx context.Context, s service) (*frontend, error) {
 // skipListener notes a listener that could not be opened, and reports whether the node starts without it. It does if
 // the address is the cluster's: another program may have that port on this one machine, and a change that was made
 // elsewhere must not take the node's copies and votes away.
-func (n *node) skipListener(ctx context.Context, s service, err error) bool {
-	setting, unknown := config.Lookup(s.name + "_listen")
+func (n *node) skipListener(ctx context.Context, s frontend.Service, err error) bool {
+	setting, unknown := config.Lookup(s.Name + "_listen")
 	if unknown != nil || n.o.Loaded.Origin(setting.Path) != config.FromCluster {
 		return false
 	}
-	n.listenerFailures = append(n.listenerFailures, listenerFailure{setting.Path, s.address, err})
-	n.log.LogAttrs(ctx, slog.LevelError, "the node starts without a service", slog.String("service", s.name),
+	n.listenerFailures = append(n.listenerFailures, listenerFailure{setting.Path, s.Address, err})
+	n.log.LogAttrs(ctx, slog.LevelError, "the node starts without a service", slog.String("service", s.Name),
 		slog.Any("error", err))
 	return true
 }

@@ -30,13 +30,13 @@ func (n *node) askToJoin(
 		refused := errors.Is(err, tlsnet.ErrJoinRefused) || errors.Is(err, tlsnet.ErrNotWelcome)
 		switch {
 		case err == nil:
-			n.state.Store(&errStarting)
+			n.state.Start()
 			return w, nil
 		case errors.Is(err, membership.ErrWaiting) && !waits:
 			waits = true
 			why := fmt.Errorf("this node waits to be accepted: say \"grange node accept %s\" on a node of the cluster",
 				n.dir.Node.Short())
-			n.state.Store(&why)
+			n.state.Wait(why)
 			n.log.LogAttrs(ctx, slog.LevelInfo, "waiting to be accepted", slog.String("remedy", why.Error()))
 		case !waits || refused:
 			return w, err

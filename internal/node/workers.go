@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"time"
 
 	"grange/internal/admin"
 	"grange/internal/admin/adminserver"
@@ -25,7 +24,7 @@ func (n *node) startWorkers(context.Context) error {
 	if err != nil {
 		return err
 	}
-	m := worker.NewManager(n.meta, n.workerEvents())
+	m := worker.NewManager(n.meta, n.observer.WorkerEvents(n.ended))
 	for _, t := range tasks {
 		if err := m.Register(t); err != nil {
 			return err
@@ -54,21 +53,6 @@ func (n *node) runWorker(name string) {
 func (w *workers) stop() error {
 	w.cancel()
 	return <-w.done
-}
-
-func (n *node) workerEvents() worker.Events {
-	return worker.Events{
-		Failed: func(name string, err error, pause time.Duration) {
-			if n.ended.Err() == nil && !errors.Is(err, context.Canceled) {
-				n.metrics.trouble.WithLabelValues(troubleWorker).Inc()
-				n.log.LogAttrs(context.Background(), slog.LevelWarn, "worker failed, it tries again",
-					slog.String("worker", name), slog.Any("error", err), slog.Duration("pause", pause))
-			}
-		},
-		Recovered: func(name string) {
-			n.log.LogAttrs(context.Background(), slog.LevelInfo, "worker works again", slog.String("worker", name))
-		},
-	}
 }
 
 // Workers lists all workers, by name.

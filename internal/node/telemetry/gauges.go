@@ -1,78 +1,49 @@
-package node
+package telemetry
 
 import (
 	"context"
-	"net/http"
 	"strconv"
 	"time"
 
-	"grange/internal/ops/health"
-
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"grange/internal/admin"
+	"grange/internal/cluster/block/disk"
+	"grange/internal/cluster/block/replicated"
+	"grange/internal/cluster/membership"
+	"grange/internal/cluster/relay"
+	"grange/internal/cluster/repair"
+	"grange/internal/lib/id"
+	"grange/internal/lib/kv"
+	"grange/internal/netx/frontend"
+	"grange/internal/raft/raftgroup"
+	"grange/internal/store"
+	"grange/internal/store/accesslog"
+	"grange/internal/web/upstream"
 )
 
-// metrics are what /metrics shows. Their names begin with "grange_"; times are in seconds and sizes in bytes.
-type metrics struct {
-	registry  *prometheus.Registry
-	commits   prometheus.Histogram
-	committed prometheus.Counter
-	trouble   *prometheus.CounterVec
+// Parts are those whose gauges are read when metrics are asked for. None may be nil.
+type Parts struct {
+	Self      id.Node
+	Ended     context.Context // over when the node's parts stop
+	Meta      *kv.DB
+	Disks     *disk.Store
+	Blocks    *replicated.Store
+	Repair    *repair.Repair
+	Groups    *raftgroup.Host
+	Members   *membership.Directory
+	Network   *relay.Network
+	Asked     func() membership.Rates
+	Store     *store.Store
+	Notifier  *store.Notifier
+	AccessLog *accesslog.Log
+	Routes    *upstream.Router
+	Frontends frontend.Set
+	Workers   func() []admin.Worker
 }
 
-// Kinds of trouble, the label of grange_trouble_total.
-const (
-	troubleCorruptBlock = health.CorruptBlockEvent
-	troubleCorruptMeta  = health.CorruptMetadataEvent
-	troubleDiskReadOnly = "disk_read_only"
-	troubleMetaFailed   = "metadata_failed"
-	troubleDiskStall    = health.DiskStallEvent
-	troubleWriteStall   = "write_stall"
-	troubleBackground   = health.BackgroundErrorEvent
-	troubleQuarantine   = "group_quarantined"
-	troubleRolledBack   = "disk_rolled_back"
-	troubleBadMessage   = health.BadMessageEvent
-	troubleWorker       = "worker_failed"
-	troublePanic        = "panic"
-	troubleHint         = "hint_not_written"
-	troubleOwed         = "owed_copy_not_noted" // the old name of troubleHint
-	troubleLost         = "block_lost"
-)
-
-func newMetrics() *metrics {
-	m := &metrics{
-		registry: prometheus.NewRegistry(),
-		commits: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "grange_commit_seconds", Help: "Time of one synced write of all groups' logs.",
-			Buckets: prometheus.ExponentialBuckets(0.0001, 2.5, 12),
-		}),
-		committed: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "grange_commit_bytes_total", Help: "Bytes that the groups wrote to the metadata store.",
-		}),
-		trouble: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "grange_trouble_total", Help: "Events that an operator should look at, by kind; the log has the details.",
-		}, []string{"kind"}),
-	}
-	m.registry.MustRegister(m.commits, m.committed, m.trouble,
-		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "grange_info", Help: "1, with the version of the program as a label.",
-			ConstLabels: prometheus.Labels{"version": Version()},
-		}, func() float64 { return 1 }))
-	for _, kind := range []string{
-		troubleCorruptBlock, troubleCorruptMeta, troubleDiskReadOnly, troubleMetaFailed, troubleDiskStall,
-		troubleWriteStall, troubleBackground, troubleQuarantine, troubleRolledBack, troubleBadMessage, troubleWorker,
-		troubleHint, troubleOwed, troubleLost, troublePanic,
-	} {
-		m.trouble.WithLabelValues(kind) // shown from the start, so that an alarm sees the step from 0
-	}
-	return m
-}
-
-func (m *metrics) handler() http.Handler {
-	return promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: 30 * time.Second})
-}
+// WatchParts registers the gauges of a node that has started.
+func (o *Observer) WatchParts(p Parts) { o.Registry.MustRegister(collector{p}) }
 
 // gauge describes a value that is read when metrics are asked for.
 func gauge(name, help string, labels ...string) *prometheus.Desc {
@@ -108,7 +79,7 @@ var (
 )
 
 // collector reads the node's parts when metrics are asked for.
-type collector struct{ n *node }
+type collector struct{ Parts }
 
 // Describe tells nothing: the collector is not checked for its names beforehand, as prometheus calls it.
 func (c collector) Describe(chan<- *prometheus.Desc) {}
@@ -118,7 +89,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	set := func(d *prometheus.Desc, v float64, labels ...string) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
-	for _, d := range c.n.blocks.Stats() {
+	for _, d := range c.Disks.Stats() {
 		labels := []string{d.Disk.ID.String(), d.Disk.Path}
 		set(descDiskCapacity, float64(d.Space.Capacity), labels...)
 		set(descDiskUsed, float64(d.Space.Used), labels...)
@@ -130,26 +101,26 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	}
 	c.collectGroups(out)
 	c.collectCluster(out)
-	meta := c.n.meta.Metrics()
+	meta := c.Meta.Metrics()
 	set(descMetaBytes, float64(meta.DiskSpaceUsage()))
 	set(descMetaCache, float64(meta.BlockCache.Size))
-	set(descLogDropped, float64(c.n.accessLog.Dropped()))
-	events := c.n.notifier.Report()
+	set(descLogDropped, float64(c.AccessLog.Dropped()))
+	events := c.Notifier.Report()
 	set(descEvents, float64(events.Waiting))
 	set(descEventsLost, float64(events.Lost))
 	set(descEventsTold, float64(events.Told))
 	set(descEventsFailed, float64(events.Refused))
-	for _, h := range c.n.routes.Known() {
+	for _, h := range c.Routes.Known() {
 		set(descProgramUp, boolean(h.Err == nil), h.Host, h.URL)
 	}
-	for _, f := range c.n.frontends {
-		s := f.gate.Stats()
-		set(descConnections, float64(s.Open), f.name)
-		set(descStrangers, float64(s.Strangers), f.name)
-		set(descDisplaced, float64(s.Displaced), f.name)
+	for _, f := range c.Frontends {
+		s := f.Gate.Stats()
+		set(descConnections, float64(s.Open), f.Name)
+		set(descStrangers, float64(s.Strangers), f.Name)
+		set(descDisplaced, float64(s.Displaced), f.Name)
 	}
 	states := map[string]int{}
-	for _, w := range c.n.workers.Workers() {
+	for _, w := range c.Workers() {
 		states[w.State]++
 	}
 	for state, count := range states {
@@ -158,10 +129,10 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 }
 
 func (c collector) collectGroups(out chan<- prometheus.Metric) {
-	ctx, cancel := context.WithTimeout(c.n.ended, 5*time.Second)
+	ctx, cancel := context.WithTimeout(c.Ended, 5*time.Second)
 	defer cancel()
-	for _, g := range c.n.groups.Groups() {
-		s, err := c.n.groups.Status(ctx, g)
+	for _, g := range c.Groups.Groups() {
+		s, err := c.Groups.Status(ctx, g)
 		if err != nil {
 			continue // it was set aside: grange_trouble_total counts it
 		}

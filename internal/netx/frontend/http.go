@@ -1,4 +1,4 @@
-package node
+package frontend
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"grange/internal/lib/panics"
 	"grange/internal/netx/longpoll"
 )
 
@@ -21,25 +22,26 @@ const (
 	idleTimeout = 2 * time.Minute
 )
 
-// httpServer is the server of a service that speaks HTTP.
-type httpServer struct {
+// HTTPServer is the server of a service that speaks HTTP.
+type HTTPServer struct {
 	http.Server
 	waiters  *longpoll.Waiters // of requests that wait for something, in case there are any
 	draining atomic.Bool
 	early    atomic.Int64 // requests under way that began before Drain
 }
 
-func newHTTPServer(f *frontend, h http.Handler) *httpServer {
-	s := &httpServer{waiters: f.waiters}
-	h = withQuorumPolicy(f.quorum, h)
+// NewHTTPServer serves h at a frontend, over HTTP/1.
+func NewHTTPServer(f *Frontend, h http.Handler) *HTTPServer {
+	s := &HTTPServer{waiters: f.Waiters}
+	h = withQuorumPolicy(f.Quorum, h)
 	s.Server = http.Server{
-		Handler:           reportPanics(f.name+" request", s.drained(f.gate.Handler(f.waiters.Handler(h)))),
-		ConnContext:       f.waiters.ConnContext(f.gate.ConnContext),
-		ConnState:         f.gate.ConnState,
+		Handler:           reportPanics(f.Name+" request", s.drained(f.Gate.Handler(f.Waiters.Handler(h)))),
+		ConnContext:       f.Waiters.ConnContext(f.Gate.ConnContext),
+		ConnState:         f.Gate.ConnState,
 		ReadHeaderTimeout: headerTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    headerBytesMax,
-		ErrorLog:          slog.NewLogLogger(f.log.Handler(), slog.LevelDebug),
+		ErrorLog:          slog.NewLogLogger(f.Log.Handler(), slog.LevelDebug),
 		Protocols:         new(http.Protocols),
 	}
 	// One connection for many streams serves S3's large bodies badly, and would go round the limit of connections.
@@ -47,8 +49,8 @@ func newHTTPServer(f *frontend, h http.Handler) *httpServer {
 	return s
 }
 
-// Serve implements server.
-func (s *httpServer) Serve(l net.Listener, c *tls.Config) error {
+// Serve implements Server.
+func (s *HTTPServer) Serve(l net.Listener, c *tls.Config) error {
 	if c == nil {
 		return s.Server.Serve(l)
 	}
@@ -57,7 +59,7 @@ func (s *httpServer) Serve(l net.Listener, c *tls.Config) error {
 }
 
 // drained ends connections after their next answer while the server drains.
-func (s *httpServer) drained(h http.Handler) http.Handler {
+func (s *HTTPServer) drained(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.draining.Load() {
 			w.Header().Set("Connection", "close")
@@ -69,15 +71,15 @@ func (s *httpServer) drained(h http.Handler) http.Handler {
 	})
 }
 
-// Drain implements server.
-func (s *httpServer) Drain(ctx context.Context) {
+// Drain implements Server.
+func (s *HTTPServer) Drain(ctx context.Context) {
 	s.draining.Store(true)
 	await(ctx, func() bool { return s.early.Load() == 0 })
 }
 
-// Shutdown implements server. Who waits for something is answered now, and asks the next process. That comes first: an
+// Shutdown implements Server. Who waits for something is answered now, and asks the next process. That comes first: an
 // http.Server that shuts down takes no connection back.
-func (s *httpServer) Shutdown(ctx context.Context) error {
+func (s *HTTPServer) Shutdown(ctx context.Context) error {
 	await(ctx, func() bool {
 		s.waiters.End()
 		return s.waiters.Count() == 0
@@ -85,8 +87,26 @@ func (s *httpServer) Shutdown(ctx context.Context) error {
 	return s.Server.Shutdown(ctx)
 }
 
-// Close implements server.
-func (s *httpServer) Close() error {
+// Close implements Server.
+func (s *HTTPServer) Close() error {
 	s.waiters.Close()
 	return s.Server.Close()
+}
+
+// reportPanics reports the panics that a handler does not recover itself; net/http would log them at debug level only.
+// The connection is closed, since a part of the response may have been sent.
+func reportPanics(task string, h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer func() {
+			value := recover()
+			if value == nil {
+				return
+			}
+			if value != http.ErrAbortHandler { //nolint:errorlint // the value itself is the signal of net/http
+				_ = panics.Report(task, value)
+			}
+			panic(http.ErrAbortHandler)
+		}()
+		h.ServeHTTP(w, r)
+	})
 }

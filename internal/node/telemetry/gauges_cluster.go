@@ -1,4 +1,4 @@
-package node
+package telemetry
 
 import (
 	"strconv"
@@ -59,10 +59,10 @@ func (c collector) collectCluster(out chan<- prometheus.Metric) {
 	set := func(d *prometheus.Desc, v float64, labels ...string) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
-	s := c.n.members.State()
+	s := c.Members.State()
 	capacity := map[string]int64{}
 	for _, n := range s.Nodes {
-		set(descNode, boolean(n.ID == c.n.dir.Node || c.n.rpc.Up(n.ID)), n.ID.String(), n.Zone)
+		set(descNode, boolean(n.ID == c.Self || c.Network.Up(n.ID)), n.ID.String(), n.Zone)
 		capacity[n.Zone] += n.Capacity
 	}
 	for zone, total := range capacity {
@@ -71,17 +71,17 @@ func (c collector) collectCluster(out chan<- prometheus.Metric) {
 	set(descLayoutEpoch, float64(s.Cluster.Epoch))
 	layout := s.Layout()
 	set(descLayoutCopies, float64(layout.UsualCopies()))
-	for _, p := range c.n.rpc.Stats() {
+	for _, p := range c.Network.Stats() {
 		collectLink(set, p, s.Nodes[p.Node].Zone)
 	}
-	blocks := c.n.shared.Stats()
+	blocks := c.Blocks.Stats()
 	for _, h := range blocks.PendingHints {
 		set(descHints, float64(h.Blocks), h.Node.String())
 		set(descHintBytes, float64(h.Bytes), h.Node.String())
 		set(descOwedBlocks, float64(h.Blocks), h.Node.String())
 		set(descOwedBytes, float64(h.Bytes), h.Node.String())
 	}
-	for g, zones := range c.n.asked() {
+	for g, zones := range c.Asked() {
 		for zone, rate := range zones {
 			set(descGroupAsked, rate, strconv.FormatUint(uint64(g), 10), zone)
 		}
@@ -91,7 +91,7 @@ func (c collector) collectCluster(out chan<- prometheus.Metric) {
 	set(descReads, float64(blocks.ReadsLocal), "disk")
 	set(descReads, float64(blocks.ReadsRemote), "node")
 	set(descPutsHeld, float64(blocks.PutsHeld))
-	r := c.n.repair.Load().Report()
+	r := c.Repair.Report()
 	set(descRepairMissing, float64(r.Missing.Blocks))
 	set(descRepairBytes, float64(r.Missing.Bytes))
 	set(descRepairLost, float64(r.Lost.Blocks))

@@ -1,4 +1,4 @@
-package node
+package memlimit
 
 import (
 	"context"
@@ -20,11 +20,11 @@ const (
 	collectRest = 10
 )
 
-// paceCollector lets garbage wait longer while there is much of it, and memory for it. A node uses little memory, so
+// PaceCollector lets garbage wait longer while there is much of it, and memory for it. A node uses little memory, so
 // that the collector would run all the time under load, for a tenth of the processor and for the slowest of the
 // requests. What the start or a busy time has left is given back to the system: an idle node makes too little garbage
 // for that to happen soon by itself. GOGC decides where it is set.
-func (n *node) paceCollector(ctx context.Context) error {
+func PaceCollector(ctx context.Context) error {
 	if os.Getenv("GOGC") != "" {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package node
+package telemetry
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
@@ -24,7 +24,7 @@ func (c collector) collectBuckets(out chan<- prometheus.Metric, g id.Group) {
 	if g == id.SystemGroup {
 		return
 	}
-	buckets, err := c.n.store.Usage(g, bucketsMax)
+	buckets, err := c.Store.Usage(g, bucketsMax)
 	if err != nil {
 		return // what keeps the node from reading its own state is told by grange_trouble_total
 	}

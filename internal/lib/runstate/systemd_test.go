@@ -1,4 +1,4 @@
-package node
+package runstate
 
 import (
 	"context"
@@ -27,15 +27,15 @@ func TestSystemdHearsWhatTheNodeDoes(t *testing.T) {
 			after time.Duration
 			want  string
 		}{
-			{"a start", &errStarting, nil, 0, extend + "|STATUS=the node is starting|WATCHDOG=1"},
-			{"a long start", &errStarting, nil, time.Second, extend},
+			{"a start", &ErrStarting, nil, 0, extend + "|STATUS=the node is starting|WATCHDOG=1"},
+			{"a long start", &ErrStarting, nil, time.Second, extend},
 			{"a wait", &waits, nil, time.Second, "READY=1|STATUS=it waits to be accepted"},
 			{"a long wait", &waits, nil, time.Hour, "WATCHDOG=1"},
 			{"serving", nil, nil, 10 * time.Second, "STATUS=serving|WATCHDOG=1"},
 			{"hanging", nil, errors.New("hangs"), 10 * time.Second, ""},
 			{"going on", nil, nil, 10 * time.Second, "WATCHDOG=1"},
-			{"a stop", &errStopping, nil, time.Second, extend + "|STATUS=the node is stopping"},
-			{"a stop that hangs", &errStopping, nil, time.Minute, ""},
+			{"a stop", &ErrStopping, nil, time.Second, extend + "|STATUS=the node is stopping"},
+			{"a stop that hangs", &ErrStopping, nil, time.Minute, ""},
 		} {
 			time.Sleep(step.after)
 			state, stuck = step.state, step.stuck

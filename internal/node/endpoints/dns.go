@@ -1,0 +1,60 @@
+package endpoints
+
+import (
+	"cmp"
+	"context"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"grange/internal/admin"
+	"grange/internal/dns/dnszone"
+	"grange/internal/mail/mta"
+	"grange/internal/node/config"
+)
+
+// DNSProfile is what follows from this node's settings.
+func (e *Directory) DNSProfile() (p dnszone.Profile) {
+	for _, name := range e.DNSNames() {
+		p.WebHosts = append(p.WebHosts, name.Name)
+	}
+	if e.c.MailHost != "localhost" && e.c.HasMail() {
+		p.MailHost = e.c.MailHost
+		p.MailPorts = e.MailPorts()
+	}
+	if u := e.CalendarsURL(); u != nil {
+		port, _ := strconv.ParseUint(cmp.Or(u.Port(), "443"), 10, 16) // it is a listener's
+		p.DAV = dnszone.DAVEndpoint{Host: u.Hostname(), Port: uint16(port), Path: u.Path}
+	}
+	p.Issuer = caaIssuer(e.c)
+	return p
+}
+
+// caaIssuer is the name by which CAA records know the authority of a node's certificates.
+func caaIssuer(c *config.Config) string {
+	switch directory, _ := url.Parse(c.ACMEDirectory); {
+	case c.TLSCertFile != "":
+		return dnszone.OtherIssuer
+	case c.WebTLSListen == config.Off || c.ACMEEmail+c.ACMEDirectory == "":
+		return ""
+	case c.ACMEDirectory == "" || directory != nil && strings.HasSuffix(directory.Hostname(), ".api.letsencrypt.org"):
+		return "letsencrypt.org"
+	}
+	return dnszone.OtherIssuer
+}
+
+// DNSServices are the records of RFC 6764 for each domain of mail.
+func (e *Directory) DNSServices(ctx context.Context, mail *mta.MTA) (all []admin.DNSService, err error) {
+	u := e.CalendarsURL()
+	if u == nil || !e.c.HasDAV() {
+		return nil, nil
+	}
+	port, badPort := strconv.ParseUint(cmp.Or(u.Port(), "443"), 10, 16)
+	domains, err := mail.Domains(ctx)
+	for _, d := range domains {
+		for _, service := range []string{"_caldavs._tcp.", "_carddavs._tcp."} {
+			all = append(all, admin.DNSService{Name: service + d.Name, Host: u.Hostname(), Port: uint16(port), Path: u.Path})
+		}
+	}
+	return all, cmp.Or(err, badPort)
+}

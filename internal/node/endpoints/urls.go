@@ -1,0 +1,111 @@
+package endpoints
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+
+	"grange/internal/calendar/caldav"
+	"grange/internal/console"
+	"grange/internal/mail/mta"
+	"grange/internal/netx/frontend"
+	"grange/internal/node/config"
+)
+
+// SiteURL is where visitors find a site by one of its names; empty: this node shows none.
+func (e *Directory) SiteURL(host string) string {
+	for _, way := range []struct{ service, scheme, port string }{{"web_tls", "https", "443"}, {"web", "http", "80"}} {
+		i := slices.IndexFunc(e.frontends, func(f *frontend.Frontend) bool { return f.Name == way.service })
+		if i < 0 {
+			continue
+		}
+		url := e.frontends[i].URL(nil)
+		if port := url[strings.LastIndexByte(url, ':')+1:]; port != way.port {
+			host += ":" + port
+		}
+		return way.scheme + "://" + host + "/"
+	}
+	return ""
+}
+
+// ConsoleURL is where people find the pages; "": this node shows none, and does not know who does.
+func (e *Directory) ConsoleURL() string {
+	if e.c.ConsoleDomain != "" {
+		return "https://" + e.c.ConsoleDomain
+	}
+	for _, f := range e.frontends {
+		if f.Name != "console" {
+			continue
+		}
+		host, port, err := net.SplitHostPort(f.Listener.Addr().String())
+		if err != nil {
+			return ""
+		}
+		if ip := net.ParseIP(host); ip == nil || ip.IsLoopback() || ip.IsUnspecified() {
+			host = "localhost" // passkeys take names only
+		}
+		return "http://" + net.JoinHostPort(host, port)
+	}
+	return ""
+}
+
+// DAVURL is where people's devices find DAV, without a slash at its end; "": it is off.
+func (e *Directory) DAVURL() string {
+	switch {
+	case e.c.DAVDomain != "" && e.c.WebTLSListen != config.Off:
+		return strings.TrimSuffix(e.SiteURL(e.c.DAVDomain), "/")
+	case e.c.DAVDomain != "": // behind a proxy
+		return "https://" + e.c.DAVDomain
+	}
+	for _, f := range e.frontends {
+		if f.Name == "dav" {
+			return f.URL(nil)
+		}
+	}
+	return ""
+}
+
+// CalendarsURL is what devices are told about calendars and contacts; nil: they have no public name.
+func (e *Directory) CalendarsURL() *url.URL {
+	if e.c.DAVDomain == "" {
+		return nil
+	}
+	u, _ := url.Parse(e.DAVURL() + caldav.Root) // the settings were checked
+	return u
+}
+
+// MailPorts are the ports of the listeners that mail clients use.
+func (e *Directory) MailPorts() mta.Ports {
+	ports := map[string]uint16{}
+	for _, f := range e.frontends {
+		if at, err := netip.ParseAddrPort(f.Listener.Addr().String()); err == nil {
+			ports[f.Name] = at.Port()
+		}
+	}
+	return mta.Ports{
+		IMAP: ports["imap"], IMAPTLS: ports["imap_tls"], Submission: ports["submission"],
+		SubmissionTLS: ports["submission_tls"], HTTPS: ports["web_tls"],
+	}
+}
+
+// MembersS3 is where the members' programs find S3: under its name if it has one, else at this node's port.
+func (e *Directory) MembersS3() console.S3 {
+	s := console.S3{Region: e.c.Region}
+	i := slices.IndexFunc(e.frontends, func(f *frontend.Frontend) bool { return f.Name == "s3" })
+	switch {
+	case len(e.c.S3RootDomains) > 0 && e.c.WebTLSListen != config.Off:
+		s.URL = strings.TrimSuffix(e.SiteURL(e.c.S3RootDomains[0]), "/")
+	case len(e.c.S3RootDomains) > 0 && e.c.ConsoleDomain != "": // behind the same proxy as the pages
+		s.URL = "https://" + e.c.S3RootDomains[0]
+	case i >= 0:
+		s.URL = e.frontends[i].URL(e.cert)
+		if at, ok := e.frontends[i].Listener.Addr().(*net.TCPAddr); ok && at.IP.IsUnspecified() && e.c.ConsoleDomain != "" {
+			scheme, _, _ := strings.Cut(s.URL, ":")
+			s.URL = fmt.Sprintf("%s://%s:%d", scheme, e.c.ConsoleDomain, at.Port)
+		}
+	}
+	return s
+}
