@@ -121,7 +121,7 @@ const (
 
 // Delete implements block.Store. It asks all nodes that may have a copy and can be reached. What another node answers
 // is no reason to fail: a copy that stays there is found by its own sweep, and waiting for it would hold up all garbage
-// behind one broken disk. Hints below that epoch go too, and copies of it under way are ended first.
+// behind one broken disk. Hints below that epoch go too, and copies of it under way end first.
 func (s *Store) Delete(ctx context.Context, addr block.Address, condemned block.Epoch) error {
 	if err := s.enter(); err != nil {
 		return err
@@ -162,19 +162,28 @@ func (s *Store) Delete(ctx context.Context, addr block.Address, condemned block.
 
 var errDeleted = errors.New("block/replicated: the block was deleted")
 
-// stopBehind ends the copies of a condemned block whose Put has returned, so that they do not arrive after its
-// deletion.
+// stopBehind waits for the transfers of a condemned block whose Put has returned, so that they do not arrive after its
+// deletion. Cancelling is not enough: the receiver may have all the bytes, and store them anyway. A transfer that takes
+// longer than deleteTimeout is cancelled nevertheless, and a copy that it leaves is found by the receiver's sweep.
 func (s *Store) stopBehind(ctx context.Context, addr block.Address, condemned block.Epoch) error {
 	s.mu.Lock()
-	var stopped []*transfer
+	var running []*transfer
 	for t := range s.mu.behind[addr] {
 		if t.epoch < condemned {
-			t.cancel(errDeleted)
-			stopped = append(stopped, t)
+			running = append(running, t)
 		}
 	}
 	s.mu.Unlock()
-	for _, t := range stopped {
+	if len(running) == 0 {
+		return nil
+	}
+	timeout := time.AfterFunc(deleteTimeout, func() {
+		for _, t := range running {
+			t.cancel(errDeleted)
+		}
+	})
+	defer timeout.Stop()
+	for _, t := range running {
 		select {
 		case <-t.ended:
 		case <-ctx.Done():

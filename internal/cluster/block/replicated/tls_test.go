@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/ed25519"
+	"errors"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -117,6 +118,38 @@ func TestSuiteOverTLS(t *testing.T) {
 	blocktest.Run(t, func(t *testing.T) block.Store {
 		return newTLSWorld(t, func() block.Store { return blockmem.New() }).nodes[0]
 	})
+}
+
+// lateStore stores a block only when it is released, even if the sender has given up by then.
+type lateStore struct {
+	block.Store
+	received, release chan struct{}
+}
+
+func (s lateStore) Put(ctx context.Context, addr block.Address, epoch block.Epoch, data []byte) error {
+	close(s.received)
+	<-s.release
+	return s.Store.Put(context.WithoutCancel(ctx), addr, epoch, data)
+}
+
+func TestDeleteWaitsForACopyThatAnotherNodeIsStillStoring(t *testing.T) {
+	late := lateStore{blockmem.New(), make(chan struct{}), make(chan struct{})}
+	stores := []block.Store{late, blockmem.New(), blockmem.New()}
+	w := newTLSWorld(t, func() block.Store {
+		last := stores[len(stores)-1]
+		stores = stores[:len(stores)-1]
+		return last
+	})
+	defer close(late.release)
+	data := content(1, 1000)
+	addr := blocktest.Addr(1, data)
+	must(t, w.nodes[0].Put(t.Context(), addr, 1, data))
+	<-late.received
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	if err := w.nodes[0].Delete(ctx, addr, 2); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("got %v, want the delete to wait for the copy", err)
+	}
 }
 
 func TestAnyNodePutsAndReadsOverTLS(t *testing.T) {
