@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -20,10 +21,13 @@ import (
 	"grange/test/geonet/wan"
 )
 
-// filmBytes are more than a segment of a small disk has, so that the room of films that go comes back.
+// The films fill several segments, so that deleting a copy of them gives space back.
 const (
 	filmBytes = 8 << 20
 	filmsMade = 27
+	// segmentBytes is a 64th of the disk. The active segment is preallocated.
+	segmentBytes = 32 << 20
+	indexBytes   = 16 << 20 // at most
 )
 
 // Films are kept in two homes and letters in three, as docs/operate/replication.md says. The numbers are lowered and
@@ -50,12 +54,13 @@ func TestFilmsInTwoHomesAndLettersInThree(t *testing.T) {
 	})
 	s.chapter("films are kept in two of them", func(s *story) {
 		all := s.keptUntil(func(kept int64) bool { return kept >= three })
+		freed := s.oneCopyFreed()
 		s.choosesCopies(bob, "films", "2")
 		s.choosesCopies(bob, "one", "2") // which clients write to meanwhile
 		s.hasCopies(cleo, "films", "2")
 		s.timePasses()
 		s.clientsGo(ada, bob, cleo) // what they write takes room, too
-		left := s.keptUntil(func(kept int64) bool { return kept < three })
+		left := s.keptUntil(freed)
 		s.t.Logf("the homes kept %d MiB, and keep %d MiB now", all>>20, left>>20)
 		s.clientsCome(ada, bob, cleo)
 	})
@@ -91,10 +96,11 @@ func TestFilmsInTwoHomesAndLettersInThree(t *testing.T) {
 		s.clientsCome(ada, bob, cleo)
 	})
 	s.chapter("back to two, and any home can be away", func(s *story) {
+		freed := s.oneCopyFreed()
 		s.choosesCopies(cleo, "films", "2")
 		s.hasCopies(ada, "films", "2")
 		s.clientsGo(ada, bob, cleo)
-		s.keptUntil(func(kept int64) bool { return kept < three })
+		s.keptUntil(freed)
 		s.clientsCome(ada, bob, cleo)
 		for _, n := range pick([]int{1 + int(*seedFlag%3)}, []int{ada, bob, cleo}) {
 			s.clientsGo(n)
@@ -155,6 +161,37 @@ func (s *story) hasCopies(node int, bucket, number string) {
 		}
 		return nil
 	})
+}
+
+// blockBytes adds up what the nodes say of their disks.
+func (s *story) blockBytes() (live, garbage int64) {
+	s.t.Helper()
+	for _, n := range s.members {
+		out, err := s.f.Node(n).Grange(s.t.Context(), "status", "--json")
+		must(s.t, err)
+		var status struct {
+			Disks []struct{ Live, Garbage int64 }
+		}
+		must(s.t, json.Unmarshal([]byte(out), &status))
+		for _, disk := range status.Disks {
+			live += disk.Live
+			garbage += disk.Garbage
+		}
+	}
+	return live, garbage
+}
+
+// oneCopyFreed returns a condition for keptUntil: since the call, the nodes have deleted most of one copy of the films,
+// and their files have shrunk as far as compaction promises. Compaction leaves the active segments alone, and those
+// that are less than a quarter garbage.
+func (s *story) oneCopyFreed() func(kept int64) bool {
+	liveBefore, _ := s.blockBytes()
+	return func(kept int64) bool {
+		live, garbage := s.blockBytes()
+		deleted := live <= liveBefore-filmsMade*filmBytes*2/3 // clients write meanwhile
+		compacted := garbage <= live/3+2*segmentBytes && kept <= live+garbage+3*(segmentBytes+indexBytes)
+		return deleted && compacted
+	}
 }
 
 // keptUntil is how many bytes the files of all homes with content take on their disks, as soon as that is as it
