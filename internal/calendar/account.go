@@ -156,6 +156,9 @@ func (a *account) entryAt(ctx context.Context, h *head, key, name string) (*entr
 	if e.data, err = k.open(sealed, name); err != nil {
 		return e, err
 	}
+	if err := a.complete(ctx, h, e); err != nil {
+		return e, err
+	}
 	return e, a.memory.cover(ctx, e.data)
 }
 
@@ -163,7 +166,7 @@ func (a *account) entry(ctx context.Context, h *head, name string) (*entry, erro
 	return a.entryAt(ctx, h, h.key(objects, name), name)
 }
 
-// entries visits the objects behind a name that may have an instance in a range.
+// entries visits the objects behind a name that may have an instance in a range. Large contacts are abridged.
 func (a *account) entries(ctx context.Context, h *head, after string, r Range, visit func(*entry) error) error {
 	k, err := a.sealer(h)
 	if err != nil {

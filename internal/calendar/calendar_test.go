@@ -226,7 +226,7 @@ func TestAllThatAPhoneHasDeletedIsUndoneAtOnce(t *testing.T) {
 	for range 2 {
 		n, err := book.Import(ctx, file)
 		w.Must(err)
-		w.is(n, "{400 0}")
+		w.is(describe(n), "400 stored, 0 refused")
 	}
 	before := w.text(book)
 	for _, o := range w.objects(book) {

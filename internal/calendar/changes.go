@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -39,7 +40,7 @@ func (t *step) log(h *head, k *sealer, before, after *entry) {
 	if before != nil {
 		n.Objects--
 		if l.Before = before.ETag; h.Kind != Inbox && h.Feed == nil {
-			t.set(h.key(versions, numbered(n.Sequence)), frame(before, k.seal(before.data, before.name)))
+			t.set(h.key(versions, numbered(n.Sequence)), frame(before, k.seal(before.rowData(), before.name)))
 		}
 	}
 	if after != nil {
@@ -279,20 +280,25 @@ func (c *Collection) UndoFrom(ctx context.Context, sequence int64) (left int, er
 		}
 	}
 	all := append(removals, returns...)
-	return inSteps(len(all), func(f func(*step, *head) error) error { return c.change(ctx, Write, f) },
+	refusals, err := inSteps(len(all), func(f func(*step, *head) error) error { return c.change(ctx, Write, f) },
 		func(t *step, h *head, i int) error { return c.undo(ctx, t, h, all[i]) })
+	return len(refusals), err
 }
 
-// inSteps does something n times, as often in one step as fits. It counts, and leaves out, what is refused.
+// inSteps does something n times, as often in one step as fits. It leaves out what is refused, and returns those errors
+// by their index.
 func inSteps(
 	n int, change func(func(*step, *head) error) error, do func(t *step, h *head, i int) error,
-) (refused int, err error) {
+) (map[int]error, error) {
+	refusals := map[int]error{}
 	for done := 0; done < n; {
-		var next, failed int
+		var next int
+		failed := map[int]error{}
 		err := change(func(t *step, h *head) error {
-			for next, failed = done, 0; next < n && next < done+item.WritesMax && !t.isFull(); next++ {
+			clear(failed)
+			for next = done; next < n && next < done+item.WritesMax && !t.isFull(); next++ {
 				if err := t.try(func() error { return do(t, h, next) }); isRefusal(err) {
-					failed++
+					failed[next] = err
 				} else if err != nil {
 					return err
 				}
@@ -300,11 +306,12 @@ func inSteps(
 			return nil
 		})
 		if err != nil {
-			return refused, err
+			return refusals, err
 		}
-		done, refused = next, refused+failed
+		maps.Copy(refusals, failed)
+		done = next
 	}
-	return refused, nil
+	return refusals, nil
 }
 
 // try takes back what f has posted, if f fails.
@@ -335,5 +342,9 @@ func (c *Collection) ForgetHistory(ctx context.Context) error {
 	if c.Right != Own {
 		return ErrDenied
 	}
-	return c.home.s.deleteBelow(ctx, c.Owner, c.head.key(versions, ""))
+	return sweep(ctx, c.home.s, c.Owner, c.head.key(versions, ""), func(t *step, number string, e *entry, _ []byte) error {
+		t.dropBlob(c.head, e.Whole)
+		t.set(c.head.key(versions, number), nil)
+		return nil
+	})
 }

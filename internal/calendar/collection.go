@@ -37,6 +37,8 @@ type Collection struct {
 	head *head
 	// least is how little a stranger sees of every event.
 	least class
+	// abridged says that listings leave out the photos of large contacts.
+	abridged bool
 }
 
 func (h *Home) describe(a *account, one *head, r Right) *Collection {
@@ -269,6 +271,13 @@ func (c *Collection) eachAfter(ctx context.Context, after string, r Range, visit
 		o, err := c.show(e)
 		if o == nil {
 			return err
+		}
+		o.whole = e.Whole
+		if !c.abridged {
+			if o.Data, err = c.Complete(ctx, o); err != nil {
+				return err
+			}
+			o.whole = nil
 		}
 		return visit(o)
 	})

@@ -1,6 +1,7 @@
 package calendar
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -30,7 +31,7 @@ type Contact struct {
 func Contacts(ctx context.Context, words string, books ...*Collection) (all []*Contact, err error) {
 	wanted := strings.Fields(phrase.Fold(words))
 	for i := 0; err == nil && i < len(books); i++ {
-		err = books[i].Each(ctx, Range{}, func(o *Object) error {
+		err = books[i].Abridged().Each(ctx, Range{}, func(o *Object) error {
 			card, err := vcard.Parse(o.Data)
 			if err != nil || len(all) == contactsMax {
 				return cmp.Or(err, db.StopScan)
@@ -125,6 +126,11 @@ func (c *Collection) Merge(ctx context.Context, name, other string) error {
 			return err
 		}
 		return t.entries(ctx, h, "", Range{}, func(e *entry) error {
+			if e.Whole != nil && bytes.Contains(bytes.ToUpper(e.data), []byte("MEMBER")) {
+				if err := t.complete(ctx, h, e); err != nil {
+					return err
+				}
+			}
 			group, err := vcard.Parse(e.data)
 			if err != nil || e.name == name || e.name == other || !replaceMember(group, vcard.UID(cards[1]), vcard.UID(merged)) {
 				return err

@@ -71,7 +71,7 @@ func (s *Service) fetch(ctx context.Context, address string, use func(pieces [][
 // mirror makes a calendar what its feed is, without the alarms of strangers.
 func mirror(ctx context.Context, pieces [][]byte, change func(func(*step, *head) error) error) error {
 	listed := map[string]bool{}
-	refused, err := inSteps(len(pieces), change, func(t *step, h *head, i int) error {
+	refusals, err := inSteps(len(pieces), change, func(t *step, h *head, i int) error {
 		d, err := t.draftByUID(ctx, h, pieces[i])
 		if err != nil {
 			return err
@@ -85,7 +85,7 @@ func mirror(ctx context.Context, pieces [][]byte, change func(func(*step, *head)
 		}
 		return t.write(ctx, h, old, d)
 	})
-	if err == nil && refused > 0 && refused == len(pieces) {
+	if err == nil && len(refusals) > 0 && len(refusals) == len(pieces) {
 		return ErrFeed
 	}
 	for after, more := "", true; more && err == nil; {

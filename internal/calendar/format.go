@@ -44,6 +44,7 @@ const (
 	timings  = "t" // name
 	changes  = "s" // sequence number
 	versions = "v" // sequence number: the object before that change
+	blobs    = "p" // id, number of the chunk
 )
 
 func (h *head) key(table, rest string) string { return contentKeys + h.ID + "/" + table + "/" + rest }
@@ -117,6 +118,8 @@ type entry struct {
 	Author      string   `json:"author,omitempty"`
 	Organizer   string   `json:"organizer,omitempty"`
 	Attachments []string `json:"attachments,omitempty"`
+	// Whole is the sealed card of a large contact, whose row holds an abridged one. It needs format.Five.
+	Whole *blobRef `json:"whole,omitempty"`
 
 	name string
 	data []byte
@@ -180,6 +183,9 @@ const (
 	messagePlace = "grange calendar: message"
 	linkPlace    = "grange calendar: link"
 )
+
+// sealOverhead is how many bytes sealing adds: the nonce and the tag.
+const sealOverhead = 12 + 16
 
 // sealer seals with a secret.
 type sealer struct {

@@ -50,11 +50,11 @@ func (b *Backup) Verify(ctx context.Context, failed func(error)) (opened, sealed
 			continue
 		}
 		found := 0
-		err := each(ctx, b.source, h.key(objects, ""), "", func(name string, _ *entry, body []byte) error {
+		err := each(ctx, b.source, h.key(objects, ""), "", func(name string, e *entry, body []byte) error {
 			found++
 			if h.Private {
 				sealed++
-			} else if err := b.openObject(h, name, body); err != nil {
+			} else if err := b.openObject(ctx, h, name, e, body); err != nil {
 				failed(fmt.Errorf("object %q of collection %s: %w", name, h.ID, err))
 			} else {
 				opened++
@@ -71,12 +71,15 @@ func (b *Backup) Verify(ctx context.Context, failed func(error)) (opened, sealed
 	return opened, sealed, nil
 }
 
-func (b *Backup) openObject(h *head, name string, body []byte) error {
+func (b *Backup) openObject(ctx context.Context, h *head, name string, e *entry, body []byte) error {
 	k, err := b.source.sealer(h)
 	if err != nil {
 		return err
 	}
 	data, err := k.open(body, name)
+	if err == nil && e.Whole != nil {
+		data, err = b.source.wholeCard(ctx, h, e.Whole)
+	}
 	if err == nil {
 		_, err = newDraft(h, name, data)
 	}
@@ -178,6 +181,12 @@ func (r *collectionRestore) copyItems(ctx context.Context) error {
 		for _, attachment := range e.Attachments {
 			if err := r.copyAttachment(ctx, attachment, name); err != nil {
 				return fmt.Errorf("attachment of %q: %w", name, err)
+			}
+		}
+		if e.Whole != nil {
+			chunks := e.Whole.ID + "/"
+			if err := r.copyBelow(ctx, r.original.key(blobs, chunks), r.copy.key(blobs, chunks)); err != nil {
+				return fmt.Errorf("photo of %q: %w", name, err)
 			}
 		}
 		r.objects++

@@ -31,7 +31,11 @@ type parseShare struct {
 
 // cover makes the share large enough for an entry. It is admission.ErrBusy when that takes too long.
 func (p *parseShare) cover(ctx context.Context, entry []byte) error {
-	need := workingCopies * contentline.ParsedSize(entry)
+	return p.reserve(ctx, workingCopies*contentline.ParsedSize(entry))
+}
+
+// reserve is cover for a number of bytes.
+func (p *parseShare) reserve(ctx context.Context, need int64) error {
 	if need <= unchargedBytes {
 		return nil
 	}

@@ -269,7 +269,7 @@ func TestABookingFollowsItsMeeting(t *testing.T) {
 	w.fails(errOf(w.Home("bob").CreateRoom(ctx, w.bob.ID, "van", calendar.Properties{})), calendar.ErrExists)
 	n, err := van.Import(ctx, append(event("x", at(2, 10, 12)), event("y", at(2, 11, 13))...))
 	w.Must(err)
-	w.is(n, "{1 1}")
+	w.is(describe(n), "1 stored, 1 refused; y (2090-06-02): It is already booked at that time.")
 	for _, rule := range []string{"DAILY", "YEARLY"} {
 		w.put(w.Calendar("bob"), "a", at(1, 9, 10), "RRULE:FREQ="+rule, byBob, withVan)
 		w.is(answers(w.edit(w.Calendar("bob"))), "[DECLINED]")

@@ -156,10 +156,11 @@ func (a *account) forgetChanges(ctx context.Context, h *head, old time.Time) err
 		n := t.Counts[h.ID]
 		n.Forgotten++
 		t.Counts[h.ID] = n
-		if t.set(h.key(changes, number), nil); l.Before != "" {
-			t.set(h.key(versions, number), nil)
+		t.set(h.key(changes, number), nil)
+		if l.Before == "" {
+			return nil
 		}
-		return nil
+		return t.dropVersion(ctx, h, number)
 	})
 }
 

@@ -10,8 +10,10 @@ import (
 
 // Limits.
 const (
-	// ObjectMax is the size of an event or a contact in bytes.
+	// ObjectMax is the size of an event in bytes, and that of a contact without its photos.
 	ObjectMax = 900 << 10
+	// MaxContactBytes is the size of a contact with its photos, from format.Five on.
+	MaxContactBytes = 10 << 20
 	// ObjectsMax is how many a collection holds.
 	ObjectsMax = 100_000
 	// CollectionsMax is how many an account has.
@@ -66,6 +68,8 @@ var (
 	ErrRule = phrase.NewError(phrase.Invalid, "cal.rule", "calendar: the rule does not follow to another day")
 	// ErrShared reports that a collection cannot be private while others use it.
 	ErrShared = phrase.NewError(phrase.InUse, "cal.still-shared", "calendar: it is shared")
+	// ErrArchive reports a ZIP file that cannot be unpacked.
+	ErrArchive = phrase.NewError(phrase.Invalid, "cal.archive", "calendar: the ZIP archive is damaged or encrypted")
 	// ErrFeed reports an address that gives no calendar.
 	ErrFeed = phrase.NewError(phrase.Invalid, "cal.feed.none", "calendar: no calendar comes from that address")
 )
@@ -128,6 +132,8 @@ type Object struct {
 	// ETag and ScheduleTag are without quotes. Only what has an organizer has the latter (RFC 6638, 3.2.10).
 	ETag, ScheduleTag string
 	Modified          time.Time
+
+	whole *blobRef // not nil: Data is abridged
 }
 
 // Range is a span of time. An end that is zero is open.

@@ -19,7 +19,7 @@ type draft struct {
 }
 
 func newDraft(h *head, name string, data []byte) (*draft, error) {
-	if len(data) > ObjectMax {
+	if len(data) > MaxContactBytes || len(data) > ObjectMax && h.Kind != AddressBook {
 		return nil, ErrTooLarge
 	}
 	d := &draft{entry: entry{name: name, data: data}}
@@ -84,6 +84,7 @@ func (t *step) write(ctx context.Context, h *head, old *entry, d *draft) error {
 	if err != nil {
 		return err
 	}
+	rowData := d.rowData()
 	switch holder, err := t.nameOf(ctx, h, d.UID); {
 	case err != nil:
 		return err
@@ -91,7 +92,7 @@ func (t *step) write(ctx context.Context, h *head, old *entry, d *draft) error {
 		return &UIDConflictError{cmp.Or(holder, d.name)}
 	case old == nil && t.Counts[h.ID].Objects >= ObjectsMax:
 		return ErrTooMany
-	case max(len(d.data), len(timing)) > ObjectMax:
+	case max(len(rowData), len(timing)) > ObjectMax, len(d.data) > t.s.maxObjectBytes(h.Kind):
 		return ErrTooLarge
 	}
 	if h.Room != "" {
@@ -120,7 +121,11 @@ func (t *step) write(ctx context.Context, h *head, old *entry, d *draft) error {
 		d.Unasked = cmp.Or(old, &d.entry).Unasked && !slices.ContainsFunc(d.event.Parts(), accepts)
 	}
 	t.grows = true
-	t.set(h.key(objects, d.name), frame(&d.entry, k.seal(d.data, d.name)))
+	if len(d.data) > ObjectMax {
+		id := NewID()
+		d.Whole = t.putBlob(h, id, k.seal(d.data, id))
+	}
+	t.set(h.key(objects, d.name), frame(&d.entry, k.seal(rowData, d.name)))
 	t.set(h.key(uids, d.UID), frame(&struct{}{}, []byte(d.name)))
 	t.log(h, k, old, &d.entry)
 	return t.hold(ctx, h, &d.entry)
@@ -166,6 +171,7 @@ func timesOnly(o *ical.Object) *ical.Component {
 		}
 	}
 	copied := ical.NewCalendar()
+	ical.SetValue(copied, ical.CalendarZone, ical.Value(o.Calendar, ical.CalendarZone))
 	for _, c := range o.Calendar.Children {
 		if c.Name == o.Kind {
 			c = ical.Clone(c)

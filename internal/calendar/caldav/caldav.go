@@ -188,6 +188,8 @@ func explain(err error, r *resource) error {
 		return dav.ErrPrecondition
 	case is(calendar.ErrInvalid):
 		return forbid(nil, "This name or value cannot be used.")
+	case is(calendar.ErrArchive):
+		return forbid(nil, "The ZIP archive is damaged or encrypted.")
 	case is(calendar.ErrComponent):
 		return forbid(cal("supported-calendar-component"), "This calendar does not take entries of this kind.")
 	case is(calendar.ErrTooLarge):

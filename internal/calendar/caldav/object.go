@@ -3,6 +3,7 @@ package caldav
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
@@ -95,8 +96,13 @@ func (c *call) put(ctx context.Context, r *resource) error {
 	if r.level == atCollection {
 		return c.importFile(ctx, r)
 	}
-	data, err := c.readContent(r, calendar.ObjectMax)
-	if err := cmp.Or(err, c.Take(parsedFactor*len(data))); err != nil {
+	limit := calendar.ObjectMax
+	if r.collection != nil {
+		limit = r.collection.MaxObjectBytes()
+	}
+	data, err := c.readContent(r, limit)
+	// What a contact has beyond ObjectMax is a photo, for which the service reserves memory.
+	if err := cmp.Or(err, c.Take(parsedFactor*min(len(data), calendar.ObjectMax))); err != nil {
 		return err
 	}
 	stored, err := r.collection.Put(ctx, r.name, data, c.conditions())
@@ -136,8 +142,30 @@ func (c *call) importFile(ctx context.Context, r *resource) error {
 	if err != nil {
 		return err
 	}
-	counts := fmt.Appendf(nil, `{"stored": %d, "refused": %d}`+"\n", n.Stored, n.Refused)
-	return c.Send(http.StatusOK, "application/json", counts)
+	report := fmt.Appendf(nil, `{"stored": %d, "refused": %d`, n.Stored, n.Refused)
+	if len(n.Notes) > 0 {
+		notes, err := json.MarshalIndent(importNotes(n.Notes), "", " ")
+		if err != nil {
+			return err
+		}
+		report = fmt.Appendf(report, `, "more_notes": %d, "notes": %s`, n.MoreNotes, notes)
+	}
+	return c.Send(http.StatusOK, "application/json", append(report, "}\n"...))
+}
+
+// importNote is a calendar.ImportNote in the answer to an import.
+type importNote struct {
+	File   string `json:"file,omitempty"`
+	Entry  string `json:"entry,omitempty"`
+	Reason string `json:"reason"`
+	Stored bool   `json:"stored"`
+}
+
+func importNotes(notes []calendar.ImportNote) (all []importNote) {
+	for _, n := range notes {
+		all = append(all, importNote{File: n.File, Entry: n.Entry, Reason: n.Reason.String(), Stored: n.Stored})
+	}
+	return all
 }
 
 func (c *call) post(ctx context.Context, r *resource) error {

@@ -180,7 +180,7 @@ func (c *call) objectProperty(ctx context.Context, r *resource, name string) (*d
 	case "D:getcontenttype":
 		return text(r.mediaType()), nil
 	case "D:getcontentlength":
-		return text(len(o.Data)), nil
+		return text(o.Size()), nil
 	case "D:getlastmodified":
 		return text(o.Modified.UTC().Format(http.TimeFormat)), nil
 	case "C:calendar-data", "CR:address-data":
@@ -192,11 +192,15 @@ func (c *call) objectProperty(ctx context.Context, r *resource, name string) (*d
 
 // data is an object in the shape that the request asks for.
 func (c *call) data(ctx context.Context, r *resource) (data []byte, err error) {
+	stored, err := r.collection.Complete(ctx, r.object)
+	if err != nil {
+		return nil, err
+	}
 	err = c.compute(ctx, func() (err error) {
 		if r.kind == calendar.AddressBook {
-			data, err = c.shape.card(r.object.Data)
+			data, err = c.shape.card(stored)
 		} else {
-			data, err = c.shape.calendar(r.object.Data, c.zone(r))
+			data, err = c.shape.calendar(stored, c.zone(r))
 		}
 		return err
 	})
@@ -222,7 +226,7 @@ func (c *call) collectionProperty(ctx context.Context, r *resource, name string)
 	case "CS:getctag", "D:sync-token":
 		return text(tokenPrefix + one.Token), nil
 	case "C:max-resource-size", "CR:max-resource-size":
-		return text(calendar.ObjectMax), nil
+		return text(one.MaxObjectBytes()), nil
 	case "C:supported-collation-set", "CR:supported-collation-set":
 		set := list()
 		for _, collation := range slices.Sorted(maps.Keys(collations)) {

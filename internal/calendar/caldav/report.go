@@ -193,7 +193,7 @@ func (c *call) sync(
 	if err != nil {
 		return err
 	}
-	next, more, err := r.collection.Changes(ctx, token, limit, func(name string, o *calendar.Object) error {
+	next, more, err := r.collection.Abridged().Changes(ctx, token, limit, func(name string, o *calendar.Object) error {
 		if o == nil {
 			return m.Add(dav.D("response", r.member(name, nil).href(), dav.Status(http.StatusNotFound)))
 		}

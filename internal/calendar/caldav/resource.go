@@ -177,7 +177,7 @@ func (c *call) eachObject(ctx context.Context, r *resource, during timeRange, vi
 	if err := c.Take(pageBytes); err != nil {
 		return err
 	}
-	return r.collection.Each(ctx, calendar.Range{From: during.from, To: during.to}, func(o *calendar.Object) error {
+	return r.collection.Abridged().Each(ctx, calendar.Range{From: during.from, To: during.to}, func(o *calendar.Object) error {
 		return visit(r.member(o.Name, o))
 	})
 }

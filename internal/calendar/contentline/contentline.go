@@ -119,8 +119,27 @@ func parse(s string) Line {
 		s = s[end:]
 	}
 	line.Value = s[1:]
+	return withWholeZone(line)
+}
+
+// withWholeZone repairs DTSTART;TZID=(UTC+01:00) Paris:20270105T100000, in which the name of the zone lacks its quotes.
+func withWholeZone(line Line) Line {
+	zone, colon := line.Params["TZID"], strings.LastIndexByte(line.Value, ':')
+	if len(zone) > 0 && colon >= 0 && slices.Contains(ZonedNames, line.Name) && hasOpenOffset(zone[len(zone)-1]) {
+		zone[len(zone)-1] += ":" + strings.ReplaceAll(line.Value[:colon], `"`, "")
+		line.Value = line.Value[colon+1:]
+	}
 	return line
 }
+
+// hasOpenOffset reports whether a name ends with the hours of an offset, as "(UTC+01" does.
+func hasOpenOffset(zone string) bool {
+	before := strings.TrimRight(zone, "0123456789")
+	return before != zone && (strings.HasSuffix(before, "+") || strings.HasSuffix(before, "-"))
+}
+
+// ZonedNames are the properties whose times can have a zone.
+var ZonedNames = []string{"DTSTART", "DTEND", "DUE", "RECURRENCE-ID", "RDATE", "EXDATE"}
 
 // endOfWord finds the separator after the one that s begins with.
 func endOfWord(s string) int {

@@ -30,6 +30,8 @@ type (
 var (
 	// ErrSyntax reports that the data is not iCalendar.
 	ErrSyntax = errors.New("ical: not valid iCalendar data")
+	// ErrTime reports a date or time that cannot be read. It is an ErrSyntax.
+	ErrTime = fmt.Errorf("%w: a date or time cannot be read", ErrSyntax)
 	// ErrObject reports that a calendar is not one event, task or note (RFC 4791, 4.1).
 	ErrObject = errors.New("ical: not one calendar entry")
 	// ErrTooManyInstances reports a rule that gives more instances, or takes more work, than is allowed.

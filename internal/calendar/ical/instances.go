@@ -114,7 +114,10 @@ type listedDate struct {
 
 func (o *Object) dates(part *Component, name string, start moment, floating *time.Location) (all []listedDate) {
 	for _, p := range part.Props[name] {
-		zone := cmp.Or(o.zone(&p), start.zone)
+		zone := start.zone
+		if zoneID(&p) != "" {
+			zone = cmp.Or(o.zone(&p), zone)
+		}
 		for value := range strings.SplitSeq(p.Value, ",") {
 			first, second, period := strings.Cut(value, "/")
 			if len(first) < len(dateLayout) {

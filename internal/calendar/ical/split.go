@@ -17,6 +17,8 @@ const (
 	// Each piece of a file gets a copy of its zones, so a small file could ask for much memory.
 	copiedBytesMax = 64 << 20
 	blocksMax      = 200_000
+	// maxFileZones bounds the definitions that are made for one file.
+	maxFileZones = 500
 )
 
 // block is a child of a VCALENDAR as its author wrote it.
@@ -25,20 +27,22 @@ type block struct {
 	text     []byte
 	zones    []string
 	override bool
+	calendar int // which VCALENDAR of the file it is in
 }
 
 // blocks cuts a file into its entries and zones. An entry that lacks its END ends where the next one begins.
 func blocks(data []byte) (all []*block, isCalendar bool) {
 	var b *block
-	depth := 0
+	depth, calendar := 0, 0
 	for line := range contentline.All(data) {
 		if line.Name == "BEGIN" || line.Name == "END" {
 			switch kind := line.Component(); kind {
 			case "VCALENDAR":
 				b, isCalendar = nil, true
+				calendar++
 			case "VEVENT", "VTODO", "VJOURNAL", "VAVAILABILITY", "VFREEBUSY", "VTIMEZONE":
 				if line.Name == "BEGIN" && len(all) <= blocksMax {
-					b, depth = &block{kind: kind}, 0
+					b, depth = &block{kind: kind, calendar: calendar}, 0
 					all = append(all, b)
 				}
 			}
@@ -70,19 +74,23 @@ func blocks(data []byte) (all []*block, isCalendar bool) {
 }
 
 // Split cuts a file into one VCALENDAR for each UID, with the zones that it uses. The lines of the entries stay as
-// they are; an entry without a UID, or with that of another, gets one that follows from its content. The pieces are
-// not checked: a broken entry fails in ParseObject, and the others do not.
+// they are, but for what standardized changes; an entry without a UID, or with that of another, gets one that follows
+// from its content. The pieces are not checked: a broken entry fails in ParseObject, and the others do not.
 func Split(data []byte) ([][]byte, error) {
-	all, isCalendar := blocks(data)
+	all, isCalendar := blocks(standardized(contentline.FromUTF16(data)))
 	if !isCalendar {
 		return nil, fmt.Errorf("%w: BEGIN:VCALENDAR is missing", ErrSyntax)
 	}
 	zones, entries := map[string][]byte{}, map[string][]*block{}
 	masters := map[string][]byte{}
+	ownZones := map[zoneOfCalendar][]byte{}
 	var uids []string
 	for _, b := range all {
 		if b.kind == "VTIMEZONE" {
 			zones[b.id] = b.text
+			if ianaZone(b.id) == nil {
+				ownZones[zoneOfCalendar{b.calendar, b.id}] = b.text
+			}
 			continue
 		}
 		if bytes.Equal(masters[b.id], b.text) {
@@ -118,7 +126,15 @@ func Split(data []byte) ([][]byte, error) {
 			}
 		}
 		for _, id := range slices.Sorted(maps.Keys(used)) {
-			start = append(start, zones[id]...)
+			id = contentline.Unescape(id)
+			if _, known := zones[id]; !known && len(zones) < maxFileZones {
+				zones[id] = missingDefinition(id)
+			}
+			text, ok := ownZones[zoneOfCalendar{entries[uid][0].calendar, id}]
+			if !ok {
+				text = zones[id]
+			}
+			start = append(start, text...)
 		}
 		if copied += len(start); copied > copiedBytesMax || len(all) > blocksMax {
 			return nil, fmt.Errorf("%w: the file has too many entries; import it in parts", ErrSyntax)
@@ -127,6 +143,20 @@ func Split(data []byte) ([][]byte, error) {
 		delete(entries, uid)
 	}
 	return pieces, nil
+}
+
+// zoneOfCalendar tells apart zones such as Outlook's "Customized Time Zone", which each VCALENDAR defines differently.
+type zoneOfCalendar struct {
+	calendar int
+	id       string
+}
+
+// missingDefinition is the VTIMEZONE for a name that we understand and phones do not; nil for any other.
+func missingDefinition(id string) []byte {
+	if zone := namedZone(id); zone != nil && ianaZone(id) == nil {
+		return Encode(DescribeZone(id, zone, 1995))
+	}
+	return nil
 }
 
 // Joiner writes many objects as one file, piece by piece: Head, then Append for each, then Tail. It knows the zones

@@ -2,7 +2,6 @@ package ical
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
 	"time"
 )
@@ -54,7 +53,7 @@ func parseMoment(value string, zone, floating *time.Location) (moment, error) {
 	}
 	var err error
 	if m.wall, err = time.Parse(layout, value); err != nil {
-		return m, fmt.Errorf("%w: a date or time cannot be read", ErrSyntax)
+		return m, ErrTime
 	}
 	return m, nil
 }
@@ -66,8 +65,9 @@ func (o *Object) moment(p *Prop, floating *time.Location) (moment, error) {
 	return parseMoment(p.Value, o.zone(p), floating)
 }
 
-// Time reads a date or a time. Its TZID may be a name of the IANA, a VTIMEZONE of the object, or a name of Windows.
-// Dates, and times with no zone or an unknown one, are read in floating.
+// Time reads a date or a time. Its TZID may be a name of the IANA, a VTIMEZONE of the object, a name of Windows, or
+// an offset. Without a TZID, the object's X-WR-TIMEZONE counts. Dates, and times with no zone or an unknown one, are
+// read in floating.
 func (o *Object) Time(p *Prop, floating *time.Location) (time.Time, error) {
 	m, err := o.moment(p, floating)
 	if err != nil {

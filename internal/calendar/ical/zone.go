@@ -43,27 +43,38 @@ func ianaZone(name string) *time.Location {
 	})
 }
 
-// namedZone also knows the names of Windows, and names with a prefix: /mozilla.org/20050126_1/Europe/Paris.
+// namedZone also knows the names of Windows, names with a prefix (/mozilla.org/20050126_1/Europe/Paris) or in another
+// case, and names that state an offset.
 func namedZone(name string) *time.Location {
 	if len(name) > 128 {
 		return nil
 	}
-	if _, rest, ok := strings.Cut(windowsZones, "\n"+strings.TrimSuffix(name, " Standard Time")+"="); ok {
+	name = strings.TrimSpace(name)
+	windows := strings.TrimSuffix(strings.TrimSuffix(name, " Standard Time"), " Daylight Time")
+	if _, rest, ok := strings.Cut(windowsZones, "\n"+windows+"="); ok {
 		name, _, _ = strings.Cut(rest, "\n")
 	}
-	for ; name != ""; _, name, _ = strings.Cut(name, "/") {
-		if zone := ianaZone(name); zone != nil {
-			return zone
-		}
+	if zone := ianaZone(name); zone != nil {
+		return zone
 	}
-	return nil
+	return cachedZone("~"+name, func() *time.Location {
+		if strings.HasPrefix(name, "(") {
+			return describedZone(name) // "/" separates places there
+		}
+		for rest := name; rest != ""; _, rest, _ = strings.Cut(rest, "/") {
+			if zone := cmp.Or(ianaZone(rest), zoneInAnyCase(rest), describedZone(rest)); zone != nil {
+				return zone
+			}
+		}
+		return nil
+	})
 }
 
 func zoneID(p *Prop) string { return strings.Join(p.Params["TZID"], ",") }
 
 // zone returns the zone of a property, or nil. The IANA goes before the object's own definition, which gets stale.
 func (o *Object) zone(p *Prop) *time.Location {
-	id := zoneID(p)
+	id := o.zoneName(p)
 	zone, asked := o.zones[id]
 	if id == "" || asked || len(o.zones) >= zonesMax {
 		return zone
@@ -86,7 +97,7 @@ func (o *Object) zone(p *Prop) *time.Location {
 
 func definition(calendar *Component, id string) *Component {
 	for _, c := range calendar.Children {
-		if c.Name == "VTIMEZONE" && Text(c, "TZID") == id {
+		if c.Name == "VTIMEZONE" && (Text(c, "TZID") == id || Value(c, "TZID") == id) {
 			return c
 		}
 	}

@@ -8,15 +8,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"mime/quotedprintable"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	govcard "github.com/emersion/go-vcard"
-	"golang.org/x/text/encoding/htmlindex"
 
 	"grange/internal/calendar/contentline"
 )
@@ -32,6 +29,9 @@ type (
 
 // ErrSyntax reports that the data is not a vCard.
 var ErrSyntax = errors.New("vcard: not valid vCard data")
+
+// ErrList reports a distribution list in SOGo's own format, VLIST. It is an ErrSyntax.
+var ErrList = fmt.Errorf("%w: it is a list in the format of SOGo", ErrSyntax)
 
 const cardsMax = 200_000
 
@@ -63,6 +63,8 @@ func Parse(data []byte) (Card, error) {
 		switch size += 1 + len(line.Params); {
 		case size > contentline.LinesMax:
 			return nil, fmt.Errorf("%w: too many lines", ErrSyntax)
+		case line.Name == "BEGIN" && line.Component() == "VLIST":
+			return nil, ErrList
 		case line.Name == "BEGIN":
 			if line.Component() != "VCARD" || card != nil && (depth == 0 || card["AGENT"] == nil) {
 				return nil, fmt.Errorf("%w: there must be exactly one VCARD", ErrSyntax)
@@ -86,32 +88,12 @@ func Parse(data []byte) (Card, error) {
 }
 
 func decode(line contentline.Line) *Field {
+	line = line.Decoded()
 	f := &Field{Group: line.Group, Params: line.Params, Value: line.Value}
-	if line.QuotedPrintable() {
-		var text []byte
-		for rest := f.Value; rest != ""; { // in pieces: the reader takes no long lines
-			n := min(len(rest), 1000)
-			if i := strings.LastIndexByte(rest[:n], '='); n < len(rest) && i >= n-2 {
-				n = i
-			}
-			piece, err := io.ReadAll(quotedprintable.NewReader(strings.NewReader(rest[:n] + "=\n")))
-			if err != nil {
-				piece = []byte(rest[:n])
-			}
-			text, rest = append(text, piece...), rest[n:]
-		}
-		f.Value = strings.ReplaceAll(string(text), "\r", "")
-		delete(f.Params, "ENCODING")
-	} else if encoding := strings.ToUpper(f.Params.Get("ENCODING")); encoding == "BASE64" || encoding == "B" {
+	if encoding := strings.ToUpper(f.Params.Get("ENCODING")); encoding == "BASE64" || encoding == "B" {
 		f.Params.Set("ENCODING", "b")
 		f.Value = strings.Join(strings.Fields(f.Value), "")
 	}
-	if !utf8.ValidString(f.Value) {
-		if charset, err := htmlindex.Get(cmp.Or(f.Params.Get("CHARSET"), "windows-1252")); err == nil {
-			f.Value, _ = charset.NewDecoder().String(f.Value) // decoders replace what they cannot read
-		}
-	}
-	delete(f.Params, "CHARSET")
 	if types := f.Params["TYPE"]; types != nil { // TYPE="work,voice"
 		f.Params["TYPE"] = strings.Split(strings.Join(types, ","), ",")
 	}
@@ -186,8 +168,8 @@ func Split(data []byte) ([][]byte, error) {
 	var cards [][]byte
 	old := map[int]bool{}
 	depth, agent := 0, false
-	for line := range contentline.All(data) {
-		if line.Name == "BEGIN" && line.Component() == "VCARD" {
+	for line := range contentline.All(contentline.FromUTF16(data)) {
+		if line.Name == "BEGIN" && (line.Component() == "VCARD" || line.Component() == "VLIST") {
 			if depth++; !agent {
 				cards, depth = append(cards, nil), 1
 			}
@@ -203,6 +185,8 @@ func Split(data []byte) ([][]byte, error) {
 			depth--
 		} else if line.Name == "VERSION" { // a card within a card has no form in 3.0, so that one stays
 			old[last] = strings.TrimSpace(line.Value) == "2.1" && depth == 1
+		} else if line.QuotedPrintable() && depth == 1 { // some phones keep it in 3.0
+			old[last] = true
 		}
 	}
 	if len(cards) == 0 {

@@ -225,8 +225,16 @@ func (p *collectionPage) ZoneName() string {
 	return p.In.Location().String()
 }
 
-func showCollection(c *request, s *shelf) (err error) {
-	imported := calendar.Imported{Stored: c.OffsetParam("done"), Refused: c.OffsetParam("skipped")}
+// Reason tells why an import left something out.
+func (p *collectionPage) Reason(note calendar.ImportNote) string {
+	return p.Language.SentenceOr(&note.Reason, "")
+}
+
+func showCollection(c *request, s *shelf) error {
+	return showCollectionAfter(c, s, calendar.Imported{Stored: c.OffsetParam("done")})
+}
+
+func showCollectionAfter(c *request, s *shelf, imported calendar.Imported) (err error) {
 	p := &collectionPage{shelf: s, Imported: imported}
 	var public bool
 	if p.Shares, public, err = s.In.Shares(); err != nil {
@@ -278,10 +286,13 @@ func shareCollection(c *request, s *shelf) (err error) {
 func importCollection(c *request, s *shelf) error {
 	return c.ReceiveFile(calendar.ImportMax, func(data []byte) error {
 		n, err := s.In.Import(c.Ctx, data)
-		if err != nil || n == (calendar.Imported{}) {
+		if err != nil || n.Stored+n.Refused == 0 {
 			return cmp.Or(err, ical.ErrSyntax)
 		}
-		return c.Redirect(s.About("/settings", "done", n.Stored, "skipped", n.Refused))
+		if len(n.Notes) > 0 { // they do not fit into an address
+			return showCollectionAfter(c, s, n)
+		}
+		return c.Redirect(s.About("/settings", "done", n.Stored))
 	})
 }
 
