@@ -12,9 +12,15 @@ const (
 	LifecycleSetting   Setting = "lifecycle"
 	CORSSetting        Setting = "cors"
 	EventsSetting      Setting = "notification"
+	WebsiteSetting     Setting = "website"
+	TaggingSetting     Setting = "tagging"
+	EncryptionSetting  Setting = "encryption"
 )
 
-// Settings are all that there are.
+// AllSettings are all that there are.
+var AllSettings = append([]Setting{WebsiteSetting, TaggingSetting, EncryptionSetting}, Settings...)
+
+// Settings are those that the console shows on a bucket's page.
 var Settings = []Setting{
 	PolicySetting, PublicBlockSetting, VersioningSetting, LockSetting, LifecycleSetting, CORSSetting, EventsSetting,
 }

@@ -183,8 +183,8 @@ var (
 	})
 	OpBucketSetting = declare[NoBody, BucketSetting](bucketSection, Endpoint{
 		Name: "BucketSetting", Method: "GET", Path: "/v1/buckets/{bucket}/settings/{setting}",
-		Summary: "Get a bucket's S3 configuration: policy, publicAccessBlock, versioning, object-lock, lifecycle, cors or " +
-			"notification.",
+		Summary: "Get a bucket's S3 configuration: policy, publicAccessBlock, versioning, object-lock, lifecycle, cors, " +
+			"notification, website, tagging or encryption.",
 		Permission: access.AdminReadBuckets,
 	})
 	OpSetBucketSetting = declare[BucketSetting, NoBody](bucketSection, Endpoint{

@@ -24,9 +24,11 @@ type Backend interface {
 	Repeatable() bool
 
 	Bucket(ctx context.Context, name string) (*catalog.Bucket, error)
+	ResolveBucket(ctx context.Context, name, keyID string) (*catalog.Bucket, error)
+	RemoveBucketName(ctx context.Context, b *catalog.Bucket, name, keyID string) error
 	RememberedBucket(name string) *catalog.Bucket
-	BucketsOf(ctx context.Context, who *access.Principal, prefix, after string, max int) (buckets []*catalog.Bucket,
-		more bool, err error)
+	BucketNamesOf(ctx context.Context, who *access.Principal, prefix, after string, limit int) (page []store.BucketName,
+		next string, err error)
 	NewBuckets(ctx context.Context, a id.Account) (access.NewBuckets, error)
 	CreateBucket(ctx context.Context, o store.BucketOptions) (*catalog.Bucket, error)
 	DeleteBucket(ctx context.Context, b *catalog.Bucket) error

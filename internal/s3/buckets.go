@@ -81,8 +81,18 @@ func headBucket(c *call) error {
 	return nil
 }
 
-func deleteBucket(c *call) error {
-	if err := c.store.DeleteBucket(c.ctx, c.bucket); err != nil {
+// deleteBucket deletes an empty bucket. Of a bucket with several names it only removes the one that the request uses,
+// as Garage does.
+func deleteBucket(c *call) (err error) {
+	if c.bucket.NameCount() > 1 && !catalog.IsHexID(c.bucketName) && !catalog.IsUnnamedBucket(c.bucketName) {
+		err = c.store.RemoveBucketName(c.ctx, c.bucket, c.bucketName, c.who.Credential.KeyID())
+	} else {
+		err = c.store.DeleteBucket(c.ctx, c.bucket)
+	}
+	if errors.Is(err, catalog.ErrInUse) {
+		return failf(InvalidRequest, "The bucket has other names, and its policy refers to this one.").because(err)
+	}
+	if err != nil {
 		return err
 	}
 	return c.empty(http.StatusNoContent)

@@ -225,7 +225,7 @@ func (c *call) completeFailed(upload id.Upload, condition object.Condition, err 
 func (c *call) completeDocument(v *object.Version, unlocked bool) *document {
 	d := newDocument("CompleteMultipartUploadResult")
 	d.text("Location", c.location())
-	d.text("Bucket", c.bucket.Name)
+	d.text("Bucket", c.bucketName)
 	d.text("Key", c.object)
 	d.etag(v.ETag)
 	if m, err := seal.Envelope(v.Meta.Envelope).Mode(); err == nil && (m != seal.ByCustomer || unlocked) {

@@ -59,7 +59,7 @@ func (c *call) openSource() (*catalog.Bucket, *store.Object, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	b, err := c.store.Bucket(c.ctx, source.bucketName)
+	b, err := c.resolveBucket(source.bucketName)
 	if err != nil {
 		return nil, nil, fromDomain(err).with("BucketName", source.bucketName)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"net/http"
+	"strings"
 
 	"grange/internal/netx/cors"
 	"grange/internal/store"
@@ -82,7 +83,7 @@ func preflight(c *call) error {
 	}
 	var documents map[string][]byte
 	if c.bucketName != "" {
-		b, err := c.store.Bucket(c.ctx, c.bucketName)
+		b, err := c.store.ResolveBucket(c.ctx, c.bucketName, presignedKeyID(c.r))
 		if err != nil && !errors.Is(err, store.ErrNoBucket) {
 			return err
 		}
@@ -105,6 +106,13 @@ func preflight(c *call) error {
 		c.set(h.Name, h.Value)
 	}
 	return c.empty(http.StatusOK)
+}
+
+// presignedKeyID is the access key that a presigned URL names, unverified. It lets a preflight, which nobody signs, find
+// the CORS rules of a bucket that the URL calls by a local alias.
+func presignedKeyID(r *http.Request) string {
+	keyID, _, _ := strings.Cut(r.URL.Query().Get("X-Amz-Credential"), "/")
+	return keyID
 }
 
 // allowOrigin tells a browser that a page of another site may see the answer. It is done just before the header is

@@ -35,7 +35,7 @@ func createMultipartUpload(c *call) error {
 	c.setAbort(&u)
 	c.setEnvelope(u.Meta.Envelope, encryption.Customer)
 	d := newDocument("InitiateMultipartUploadResult")
-	d.text("Bucket", c.bucket.Name)
+	d.text("Bucket", c.bucketName)
 	d.text("Key", c.object)
 	d.text("UploadId", u.ID.String())
 	d.close("InitiateMultipartUploadResult")

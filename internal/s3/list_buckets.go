@@ -22,19 +22,20 @@ func listBuckets(c *call) error {
 		}
 	}
 	prefix := c.param("prefix")
-	buckets, more, err := c.store.BucketsOf(c.ctx, c.who, prefix, after, most)
+	names, next, err := c.store.BucketNamesOf(c.ctx, c.who, prefix, after, most)
 	if err != nil {
 		return err
 	}
 	d := newDocument("ListAllMyBucketsResult")
 	d.owner("Owner", c.who.Account, c.displayName(c.who.Account))
 	d.open("Buckets")
-	for _, b := range buckets {
+	for _, named := range names {
+		b := named.Bucket
 		if r := c.param("bucket-region"); r != "" && r != c.server.regionOf(b) {
 			continue
 		}
 		d.open("Bucket")
-		d.text("Name", b.Name)
+		d.text("Name", named.Name)
 		d.time("CreationDate", b.Created)
 		d.text("BucketRegion", c.server.regionOf(b))
 		d.close("Bucket")
@@ -43,8 +44,8 @@ func listBuckets(c *call) error {
 	if prefix != "" {
 		d.text("Prefix", prefix)
 	}
-	if more && len(buckets) > 0 {
-		d.text("ContinuationToken", encodeToken(buckets[len(buckets)-1].Name))
+	if next != "" {
+		d.text("ContinuationToken", encodeToken(next))
 	}
 	d.close("ListAllMyBucketsResult")
 	return c.send(d)

@@ -22,7 +22,7 @@ func listMultipartUploads(c *call) error {
 		return err
 	}
 	d := l.document("ListMultipartUploadsResult", len(page.Entries))
-	d.text("Bucket", c.bucket.Name)
+	d.text("Bucket", c.bucketName)
 	d.key("KeyMarker", q.KeyMarker)
 	d.text("UploadIdMarker", c.param("upload-id-marker"))
 	if page.Truncated {

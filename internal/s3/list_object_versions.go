@@ -22,7 +22,7 @@ func listObjectVersions(c *call) error {
 		return err
 	}
 	d := l.document("ListVersionsResult", len(page.Entries))
-	d.text("Name", c.bucket.Name)
+	d.text("Name", c.bucketName)
 	d.key("Prefix", l.prefix)
 	d.key("KeyMarker", q.KeyMarker)
 	d.text("VersionIdMarker", c.param("version-id-marker"))

@@ -22,7 +22,7 @@ func listObjects(c *call) error {
 		return err
 	}
 	d := l.document("ListBucketResult", len(page.Entries))
-	d.text("Name", c.bucket.Name)
+	d.text("Name", c.bucketName)
 	d.key("Prefix", l.prefix)
 	d.key("Marker", marker)
 	if page.Truncated && l.delimiter != "" { // without a delimiter it is the last key (S3: ListObjects)

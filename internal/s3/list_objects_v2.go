@@ -30,7 +30,7 @@ func listObjectsV2(c *call) error {
 		return err
 	}
 	d := l.document("ListBucketResult", len(page.Entries))
-	d.text("Name", c.bucket.Name)
+	d.text("Name", c.bucketName)
 	d.key("Prefix", l.prefix)
 	if startAfter != "" {
 		d.key("StartAfter", startAfter)

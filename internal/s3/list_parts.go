@@ -72,7 +72,7 @@ func (c *call) marker(name string) (int, error) {
 func (c *call) partsDocument(page *object.PartsPage, after, most int, checksums bool) *document {
 	u := &page.Upload
 	d := newDocument("ListPartsResult")
-	d.text("Bucket", c.bucket.Name)
+	d.text("Bucket", c.bucketName)
 	d.text("Key", c.object)
 	d.text("UploadId", u.ID.String())
 	d.owner("Initiator", u.Initiator, c.displayName(u.Initiator))

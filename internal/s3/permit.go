@@ -18,7 +18,7 @@ func (c *call) permit() error {
 		return nil
 	}
 	if c.route.level != aboutService && !c.route.makesBucket {
-		b, err := c.store.Bucket(c.ctx, c.bucketName)
+		b, err := c.resolveBucket(c.bucketName)
 		if err != nil {
 			return err
 		}
@@ -39,6 +39,11 @@ func (c *call) permit() error {
 	}
 	c.readForPolicy()
 	return c.permitAll(action, c.route.also)
+}
+
+// resolveBucket finds a bucket by a name that the client sent, which may be an alias.
+func (c *call) resolveBucket(name string) (*catalog.Bucket, error) {
+	return c.store.ResolveBucket(c.ctx, name, c.who.Credential.KeyID())
 }
 
 // hasPolicies tells whether a policy has a say: one of the bucket, or one that came with the key.

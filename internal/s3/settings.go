@@ -19,6 +19,9 @@ var settings = map[string]struct{ get, put, remove func(*call) error }{
 	"publicAccessBlock": {getPublicAccessBlock, putPublicAccessBlock, deletePublicAccessBlock},
 	"lifecycle":         {getBucketLifecycle, putBucketLifecycle, deleteBucketLifecycle},
 	"cors":              {getBucketCors, putBucketCors, deleteBucketCors},
+	"website":           {getBucketWebsite, putBucketWebsite, deleteBucketWebsite},
+	"tagging":           {getBucketTagging, putBucketTagging, deleteBucketTagging},
+	"encryption":        {getBucketEncryption, putBucketEncryption, deleteBucketEncryption},
 	"versioning":        {get: getBucketVersioning, put: putBucketVersioning},
 	"object-lock":       {get: getObjectLockConfiguration, put: putObjectLockConfiguration},
 	"notification": {getBucketNotification, putBucketNotification, func(c *call) error {

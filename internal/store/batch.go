@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index"
@@ -97,6 +98,7 @@ func (t *Batch) Restore(ctx context.Context, from *Object, c object.Condition) e
 	}
 	v := from.Version
 	v.Modified, v.Checksum, v.Lock, v.Parts = t.store.now(), sum, object.Lock{}, 0
+	v.ImportedAt = time.Time{}
 	return t.add(object.Put{
 		Version: v, Payload: payload, Random: random8(), Condition: c, Copied: len(payload.Extents) > 0,
 	}, noLayout{})

@@ -47,8 +47,8 @@ func (s *Store) NewBuckets(ctx context.Context, a id.Account) (access.NewBuckets
 // RememberedBucket is what this node remembers of a bucket, nil if nothing. It asks nobody and may be old: nothing is
 // decided on it.
 func (s *Store) RememberedBucket(name string) *catalog.Bucket {
-	b, err := s.catalog.View().BucketByName(name)
-	if err != nil || IsServiceBucket(name) {
+	b, err := s.catalog.View().ResolveBucket(name, "")
+	if err != nil || isHiddenBucket(b, name) {
 		return nil
 	}
 	return b

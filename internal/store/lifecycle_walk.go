@@ -148,6 +148,7 @@ func (w *Lifecycle) judgeVersions(ctx context.Context, b *catalog.Bucket, now ti
 // judged is a version as judges see it.
 func judged(l *object.Life) *lifecycle.Version {
 	v := &lifecycle.Version{Key: l.Key, Seq: l.Seq, DeleteMarker: l.DeleteMarker, Size: l.Size, Modified: l.Modified}
+	v.ImportedAt = l.ImportedAt
 	for _, t := range l.Tags {
 		v.Tags = append(v.Tags, lifecycle.Tag(t))
 	}

@@ -269,7 +269,11 @@ func (s *Store) planComplete(
 	if err := s.stillUsable(ctx, up.Meta.Envelope, o.Account); err != nil {
 		return nil, err
 	}
-	parts, err := matchParts(o.Parts, o.Stored.Parts)
+	minPartSize := int64(PartSizeMin)
+	if o.Imported != nil {
+		minPartSize = 0
+	}
+	parts, err := matchParts(o.Parts, o.Stored.Parts, minPartSize)
 	if err != nil {
 		return nil, err
 	}
@@ -282,6 +286,7 @@ func (s *Store) planComplete(
 		Upload:   o.Upload,
 		Meta:     up.Meta,
 	}
+	o.Imported.apply(&version)
 	last := parts[len(parts)-1]
 	version.Size = last.Offset + last.Size
 	if version.Size > ObjectSizeMax {
@@ -304,7 +309,7 @@ func (s *Store) planComplete(
 }
 
 // matchParts finds the stored part for each that the client names, and gives it its place in the object.
-func matchParts(named []CompletePart, stored []object.Part) ([]object.PartRef, error) {
+func matchParts(named []CompletePart, stored []object.Part, minPartSize int64) ([]object.PartRef, error) {
 	refs := make([]object.PartRef, len(named))
 	var off int64
 	for i, n := range named {
@@ -320,7 +325,7 @@ func matchParts(named []CompletePart, stored []object.Part) ([]object.PartRef, e
 		if !n.Checksum.IsZero() && !n.Checksum.Equal(p.Checksum) {
 			return nil, fmt.Errorf("%w: part %d has another checksum", ErrInvalidPart, n.Number)
 		}
-		if i < len(named)-1 && p.Size < PartSizeMin {
+		if i < len(named)-1 && p.Size < minPartSize {
 			return nil, &PartTooSmallError{Number: p.Number, Size: p.Size, ETag: p.ETag}
 		}
 		refs[i] = object.PartRef{Number: p.Number, Seq: p.Seq, Size: p.Size, Offset: off, ETag: p.ETag, Checksum: p.Checksum}

@@ -86,6 +86,7 @@ func (s *Store) takeIn(
 		Meta:     o.Meta,
 	}
 	v.Meta.Envelope = key.envelope
+	o.Imported.apply(&v)
 	return object.Put{
 		Version:   v,
 		Payload:   in.payload(),

@@ -43,7 +43,7 @@ func (s *Store) Begin(ctx context.Context, o RequestOptions) *Store {
 
 // likely is replica.Hint.Likely.
 func (o *RequestOptions) likely(remembered catalog.View, along int) (id.Group, index.Query, error) {
-	b, err := remembered.BucketByName(o.Bucket)
+	b, err := remembered.ResolveBucket(o.Bucket, "")
 	if err != nil {
 		return 0, nil, err
 	}

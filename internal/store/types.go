@@ -102,6 +102,8 @@ type PutOptions struct {
 	// Condition is decided in the same step that commits.
 	Condition  object.Condition
 	Encryption Encryption
+	// Imported is set by migrations only.
+	Imported *ImportedAs
 }
 
 // DeleteOptions describe a DeleteObject.
@@ -206,6 +208,8 @@ type CompleteOptions struct {
 	Condition object.Condition
 	// Account is on whose behalf the object is made: it must be allowed to use the upload's key by name.
 	Account id.Account
+	// Imported is set by migrations only. Parts may then be smaller than PartSizeMin, as Garage allows.
+	Imported *ImportedAs
 }
 
 // ListOptions describe a listing of current objects; see index.ListQuery for the rules.

@@ -21,8 +21,8 @@ type BucketSettings interface {
 
 func (s *Server) readSetting(r *http.Request) (*catalog.Bucket, admin.BucketSetting, error) {
 	name := r.PathValue("setting")
-	if !slices.Contains(admin.Settings, admin.Setting(name)) {
-		return nil, admin.BucketSetting{}, invalid("a bucket has no setting %q: there are %v", name, admin.Settings)
+	if !slices.Contains(admin.AllSettings, admin.Setting(name)) {
+		return nil, admin.BucketSetting{}, invalid("a bucket has no setting %q: there are %v", name, admin.AllSettings)
 	}
 	b, err := s.bucketOf(r)
 	if err != nil {

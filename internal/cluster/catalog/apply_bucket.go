@@ -58,6 +58,9 @@ func (t *tx) newBucket(name, region string, account id.Account) (b Bucket, exist
 	} else if exists {
 		return old, true, owned(old, account)
 	}
+	if err := t.checkAliasIsFree(Alias{Name: name}); err != nil {
+		return b, false, err
+	}
 	last, err := t.counter(t.counterKey(counterBucket))
 	if err != nil {
 		return b, false, err
@@ -268,6 +271,9 @@ func (t *tx) deleteBucket(c *catalogpb.DeleteBucket) (*catalogpb.Result, error) 
 	for _, g := range b.Grants {
 		t.delete(t.keyGrantKey(g.AccessKeyID, b.ID))
 	}
+	for _, alias := range b.Aliases {
+		t.delete(t.aliasKey(alias))
+	}
 	if err := t.dropLoad(b); err != nil {
 		return nil, err
 	}
@@ -293,19 +299,10 @@ func (t *tx) renameBucket(c *catalogpb.RenameBucket) (*catalogpb.Result, error) 
 	if b.Name == c.GetName() {
 		return &catalogpb.Result{Existed: true}, nil
 	}
-	_, err = t.bucketByName(c.GetName())
-	if exists, err := found(err); err != nil {
+	if err := t.checkNameIsFree(c.GetName()); err != nil {
 		return nil, err
-	} else if exists {
-		return nil, refuse(ErrExists, "bucket %q", c.GetName())
 	}
-	t.delete(t.bucketNameKey(b.Name))
-	t.delete(t.accountBucketKey(b.Account, b.Name))
-	b.Name = c.GetName()
-	ref := &catalogpb.Reference{Version: recordVersion, Bucket: uint64(b.ID)}
-	t.set(t.bucketKey(b.ID), toBucket(b))
-	t.set(t.bucketNameKey(b.Name), ref)
-	t.set(t.accountBucketKey(b.Account, b.Name), ref)
+	t.setBucketName(b, c.GetName())
 	return done()
 }
 

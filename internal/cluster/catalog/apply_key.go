@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"slices"
 
 	"grange/internal/cluster/catalog/catalogpb"
@@ -223,18 +224,8 @@ func (t *tx) deleteKey(c *catalogpb.DeleteKey) (*catalogpb.Result, error) {
 	for _, g := range k.Scope {
 		t.delete(t.bucketScopeKey(g.Bucket, k.ID))
 	}
-	granted, err := t.names(t.keyGrantPrefix(k.ID), GrantsMax)
-	if err != nil {
+	if err := t.dropKeyFromBuckets(k.ID); err != nil {
 		return nil, err
-	}
-	for _, raw := range granted {
-		b, err := t.bucket(id.Bucket(binary.BigEndian.Uint64([]byte(raw))))
-		if err != nil {
-			return nil, fmt.Errorf("grant to key %q: %w", k.ID, err)
-		}
-		b.Grants = slices.DeleteFunc(b.Grants, func(g KeyGrant) bool { return g.AccessKeyID == k.ID })
-		t.set(t.bucketKey(b.ID), toBucket(b))
-		t.delete(t.keyGrantKey(k.ID, b.ID))
 	}
 	t.delete(t.keyKey(k.ID))
 	t.delete(t.accountKeyKey(k.Account, k.ID))
@@ -242,6 +233,39 @@ func (t *tx) deleteKey(c *catalogpb.DeleteKey) (*catalogpb.Result, error) {
 		t.delete(t.userKeyKey(&k))
 	}
 	return done()
+}
+
+// dropKeyFromBuckets deletes the grants to a key and its local aliases. Each bucket is stored once, since a command does
+// not read its own writes.
+func (t *tx) dropKeyFromBuckets(keyID string) error {
+	granted, err := t.names(t.keyGrantPrefix(keyID), GrantsMax)
+	if err != nil {
+		return err
+	}
+	aliases, err := t.keyAliases(keyID)
+	if err != nil {
+		return err
+	}
+	numbers := slices.Collect(maps.Values(aliases))
+	for _, raw := range granted {
+		numbers = append(numbers, id.Bucket(binary.BigEndian.Uint64([]byte(raw))))
+	}
+	slices.Sort(numbers)
+	for _, number := range slices.Compact(numbers) {
+		b, err := t.bucket(number)
+		if err != nil {
+			return fmt.Errorf("grant to key %q: %w", keyID, err)
+		}
+		b.Grants = slices.DeleteFunc(b.Grants, func(g KeyGrant) bool { return g.AccessKeyID == keyID })
+		for _, alias := range slices.Clone(b.Aliases) {
+			if alias.Key == keyID {
+				t.dropAlias(&b, alias)
+			}
+		}
+		t.set(t.bucketKey(b.ID), toBucket(b))
+		t.delete(t.keyGrantKey(keyID, b.ID))
+	}
+	return nil
 }
 
 func (t *tx) keyGrantPrefix(keyID string) []byte {

@@ -191,6 +191,9 @@ func toBucket(b Bucket) *catalogpb.Bucket {
 	for _, g := range b.Grants {
 		m.Grants = append(m.Grants, &catalogpb.KeyGrant{Key: g.AccessKeyID, Rights: uint32(g.Rights)})
 	}
+	for _, a := range b.Aliases {
+		m.Aliases = append(m.Aliases, &catalogpb.Alias{Name: a.Name, Key: a.Key})
+	}
 	return m
 }
 
@@ -205,6 +208,9 @@ func fromBucket(m *catalogpb.Bucket) (b Bucket, err error) {
 	}
 	for _, g := range m.GetGrants() {
 		b.Grants = append(b.Grants, KeyGrant{AccessKeyID: g.GetKey(), Rights: Rights(g.GetRights())})
+	}
+	for _, a := range m.GetAliases() {
+		b.Aliases = append(b.Aliases, Alias{Name: a.GetName(), Key: a.GetKey()})
 	}
 	if len(b.Ranges) == 0 {
 		return b, fmt.Errorf("%w: bucket %d has no key range", ErrCorrupt, b.ID)

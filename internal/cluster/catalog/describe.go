@@ -54,7 +54,7 @@ func newRecord(table byte) record {
 	case tableSettings:
 		return new(catalogpb.Setting)
 	case tableAccountNames, tableAccountKeys, tableBucketNames, tableAccountBuckets, tableKeyGrants,
-		tableBucketScopes, tableEnsured, tableAnnounced, tableUserKeys:
+		tableBucketScopes, tableEnsured, tableAnnounced, tableUserKeys, tableAliases:
 		return new(catalogpb.Reference)
 	}
 	return nil

@@ -42,6 +42,8 @@ var since = format.Table{
 	"delete_bucket": format.One,
 	"rename_bucket": format.Two,
 	"choose_copies": format.Two,
+	"add_alias":     format.Five,
+	"remove_alias":  format.Five,
 
 	"ensure":      format.One,
 	"set_setting": format.One,

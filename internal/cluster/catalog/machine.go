@@ -183,6 +183,10 @@ func (t *tx) apply(cmd *catalogpb.Command) (*catalogpb.Result, error) {
 		return t.chooseCopies(c.ChooseCopies)
 	case *catalogpb.Command_RenameBucket:
 		return t.renameBucket(c.RenameBucket)
+	case *catalogpb.Command_AddAlias:
+		return t.addAlias(c.AddAlias)
+	case *catalogpb.Command_RemoveAlias:
+		return t.removeAlias(c.RemoveAlias)
 	case *catalogpb.Command_Ensure:
 		return t.ensure(c.Ensure)
 	case *catalogpb.Command_SetSetting:

@@ -34,8 +34,8 @@ var served = map[protoreflect.Name]bool{
 	"create_key": true, "update_key": true, "delete_key": true,
 	"create_user": true, "delete_user": true, "set_user_policy": true,
 	"create_bucket": true, "rename_bucket": true, "grant": true, "revoke": true, "set_document": true, "set_limits": true,
-	"delete_bucket": true,
-	"ensure":        true, "announce": true, "withdraw": true,
+	"delete_bucket": true, "add_alias": true, "remove_alias": true,
+	"ensure": true, "announce": true, "withdraw": true,
 }
 
 // OnlyServes is ErrNotHere for a command that a node may not send which only serves clients. What concerns itself it

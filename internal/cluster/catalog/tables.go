@@ -31,6 +31,7 @@ const (
 	tableBuckets        = 'b' // bucket -> Bucket
 	tableBucketNames    = 'B' // name -> Reference
 	tableAccountBuckets = 'o' // account, name -> Reference
+	tableAliases        = 'L' // key or nothing, 0, name -> Reference
 	tableDocuments      = 'd' // bucket, name -> Document
 	tableKeyGrants      = 'r' // key, 0, bucket -> Reference: a grant of a bucket of another account
 	tableBucketScopes   = 'q' // bucket, key -> Reference: a scope that names the bucket
@@ -83,6 +84,10 @@ func (s state) userKeyKey(k *AccessKey) []byte {
 
 func (s state) accountBucketKey(a id.Account, name string) []byte {
 	return s.key(tableAccountBuckets, a[:], []byte(name))
+}
+
+func (s state) aliasKey(a Alias) []byte {
+	return s.key(tableAliases, []byte(a.Key), []byte{0}, []byte(a.Name))
 }
 
 func (s state) documentKey(b id.Bucket, name string) []byte {

@@ -112,6 +112,8 @@ type Bucket struct {
 	Ranges []KeyRange
 	// Grants give rights to keys of other accounts, in the order of the access key ids.
 	Grants []KeyGrant
+	// Aliases are the bucket's further names, by key and then by name.
+	Aliases []Alias
 	// Config holds the documents of the bucket's sub-resources ("versioning", "policy", …) by name, as they were stored.
 	// It is nil in lists.
 	Config map[string][]byte

@@ -207,7 +207,7 @@ func (v View) withDocuments(b Bucket, err error) (*Bucket, int, error) {
 		return nil, 0, err
 	}
 	b.AccountClosed, b.AccountBytesMax = a.Closed, a.BytesMax
-	size := len(b.Grants) * grantBytes
+	size := (len(b.Grants) + 2*len(b.Aliases)) * grantBytes
 	b.Config = make(map[string][]byte)
 	err = v.walk(v.key(tableDocuments, number(uint64(b.ID))), "", "", func(name string, value []byte) (bool, error) {
 		var m catalogpb.Document

@@ -423,7 +423,7 @@ func (r *restore) notification(ctx context.Context, b *catalog.Bucket, raw []byt
 	return err
 }
 
-// keys restores the access keys, and what buckets grant to those of other accounts.
+// keys restores the access keys, what buckets grant to those of other accounts, and the aliases of buckets.
 func (r *restore) keys(ctx context.Context) error {
 	c := r.o.Catalog
 	err := r.each(ctx, func(rec *catalog.Record) error {
@@ -446,13 +446,18 @@ func (r *restore) keys(ctx context.Context) error {
 		if rec.Bucket == nil {
 			return nil
 		}
+		n, ok := r.numbers[rec.Bucket.ID]
+		if !ok {
+			return nil
+		}
 		for _, g := range rec.Bucket.Grants {
-			n, ok := r.numbers[rec.Bucket.ID]
-			if !ok {
-				continue
-			}
 			if err := c.Grant(ctx, n, g.AccessKeyID, g.Rights); err != nil {
 				return err
+			}
+		}
+		for _, alias := range rec.Bucket.Aliases {
+			if err := c.AddAlias(ctx, n, alias); err != nil {
+				return fmt.Errorf("alias %s: %w", alias.Name, err)
 			}
 		}
 		return nil

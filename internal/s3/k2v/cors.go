@@ -18,7 +18,7 @@ func (c *call) preflight() error {
 	}
 	c.name, _, _ = strings.Cut(strings.TrimPrefix(c.r.URL.Path, "/"), "/")
 	var documents map[string][]byte
-	switch b, err := c.store.Bucket(c.ctx, c.name); {
+	switch b, err := c.store.ResolveBucket(c.ctx, c.name, ""); {
 	case err == nil:
 		documents = b.Config
 	case !errors.Is(err, store.ErrNoBucket):

@@ -258,7 +258,7 @@ func (c *call) attempt() (err error) {
 
 // permit looks up the bucket and decides whether the request may do what it asks for.
 func (c *call) permit(s *store.Store) (err error) {
-	if c.bucket, err = s.Bucket(c.ctx, c.name); err != nil {
+	if c.bucket, err = s.ResolveBucket(c.ctx, c.name, c.who.Credential.KeyID()); err != nil {
 		return err
 	}
 	d := access.Decide(access.Request{

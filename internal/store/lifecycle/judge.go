@@ -14,6 +14,16 @@ type Version struct {
 	Size         int64
 	Modified     time.Time
 	Tags         []Tag
+	// ImportedAt is when a migration wrote the version with an earlier Modified; zero: a client wrote it.
+	ImportedAt time.Time
+}
+
+// written is when the version came into the bucket, and so made the version before it noncurrent.
+func (v *Version) written() time.Time {
+	if v.ImportedAt.IsZero() {
+		return v.Modified
+	}
+	return v.ImportedAt
 }
 
 // Due is when an action of a rule is to come.
@@ -188,15 +198,15 @@ func NewJudge(c *Configuration, cal Calendar, now time.Time) *Judge {
 func (j *Judge) See(v *Version) {
 	if j.newest == nil || j.newest.Key != v.Key {
 		j.endKey()
-		j.newest, j.since, j.kept = v, v.Modified, 0
+		j.newest, j.since, j.kept = v, v.written(), 0
 		if d, ok := j.rules.Expiry(v, j.cal); ok && !v.DeleteMarker && j.is(d) {
 			j.verdicts = append(j.verdicts, Verdict{Action: Expire, Version: *v, Rule: d.Rule.ID})
 		}
 		return
 	}
 	since := j.since
-	if v.Modified.After(since) { // the clocks of two writers differ
-		since = v.Modified
+	if v.written().After(since) { // the clocks of two writers differ
+		since = v.written()
 	}
 	d, ok := j.rules.noncurrentExpiry(v, since, j.kept, j.cal)
 	if ok && j.is(d) {
@@ -205,7 +215,7 @@ func (j *Judge) See(v *Version) {
 	} else {
 		j.kept++
 	}
-	j.since = v.Modified
+	j.since = v.written()
 }
 
 // End tells that there are no more versions.

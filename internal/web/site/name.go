@@ -103,7 +103,7 @@ func (s *Sites) find(v catalog.View, host string) (p Place, err error) {
 		}
 		p.Site = owner.Name
 	}
-	b, err := v.BucketByName(p.Site)
+	b, err := v.ResolveBucket(p.Site, "")
 	if err != nil {
 		return p, noSite(err)
 	}
@@ -116,6 +116,7 @@ func (s *Sites) find(v catalog.View, host string) (p Place, err error) {
 			return p, err
 		}
 	}
+	p.Site = b.Name // the host may have named an alias
 	frozen, err := v.Setting(frozenSetting + p.Site)
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 		return p, err

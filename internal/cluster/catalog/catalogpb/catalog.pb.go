@@ -1088,7 +1088,8 @@ type Bucket struct {
 	Grants        []*KeyGrant            `protobuf:"bytes,9,rep,name=grants,proto3" json:"grants,omitempty"` // by key
 	LimitBytes    int64                  `protobuf:"varint,10,opt,name=limit_bytes,json=limitBytes,proto3" json:"limit_bytes,omitempty"`
 	LimitObjects  int64                  `protobuf:"varint,11,opt,name=limit_objects,json=limitObjects,proto3" json:"limit_objects,omitempty"`
-	Copies        uint32                 `protobuf:"varint,12,opt,name=copies,proto3" json:"copies,omitempty"` // that were chosen for it; 0: none were
+	Copies        uint32                 `protobuf:"varint,12,opt,name=copies,proto3" json:"copies,omitempty"`  // that were chosen for it; 0: none were
+	Aliases       []*Alias               `protobuf:"bytes,13,rep,name=aliases,proto3" json:"aliases,omitempty"` // by key, then by name. Needs format 5
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1200,6 +1201,65 @@ func (x *Bucket) GetCopies() uint32 {
 	return 0
 }
 
+func (x *Bucket) GetAliases() []*Alias {
+	if x != nil {
+		return x.Aliases
+	}
+	return nil
+}
+
+type Alias struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"` // the access key whose local alias it is; empty: it is global
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Alias) Reset() {
+	*x = Alias{}
+	mi := &file_catalog_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Alias) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Alias) ProtoMessage() {}
+
+func (x *Alias) ProtoReflect() protoreflect.Message {
+	mi := &file_catalog_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Alias.ProtoReflect.Descriptor instead.
+func (*Alias) Descriptor() ([]byte, []int) {
+	return file_catalog_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *Alias) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Alias) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
 type KeyRange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	From          []byte                 `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
@@ -1210,7 +1270,7 @@ type KeyRange struct {
 
 func (x *KeyRange) Reset() {
 	*x = KeyRange{}
-	mi := &file_catalog_proto_msgTypes[14]
+	mi := &file_catalog_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1222,7 +1282,7 @@ func (x *KeyRange) String() string {
 func (*KeyRange) ProtoMessage() {}
 
 func (x *KeyRange) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[14]
+	mi := &file_catalog_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1235,7 +1295,7 @@ func (x *KeyRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRange.ProtoReflect.Descriptor instead.
 func (*KeyRange) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{14}
+	return file_catalog_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *KeyRange) GetFrom() []byte {
@@ -1262,7 +1322,7 @@ type KeyGrant struct {
 
 func (x *KeyGrant) Reset() {
 	*x = KeyGrant{}
-	mi := &file_catalog_proto_msgTypes[15]
+	mi := &file_catalog_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1274,7 +1334,7 @@ func (x *KeyGrant) String() string {
 func (*KeyGrant) ProtoMessage() {}
 
 func (x *KeyGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[15]
+	mi := &file_catalog_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1287,7 +1347,7 @@ func (x *KeyGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyGrant.ProtoReflect.Descriptor instead.
 func (*KeyGrant) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{15}
+	return file_catalog_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *KeyGrant) GetKey() string {
@@ -1316,7 +1376,7 @@ type Reference struct {
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_catalog_proto_msgTypes[16]
+	mi := &file_catalog_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1328,7 +1388,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[16]
+	mi := &file_catalog_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1341,7 +1401,7 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{16}
+	return file_catalog_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Reference) GetVersion() uint32 {
@@ -1375,7 +1435,7 @@ type Document struct {
 
 func (x *Document) Reset() {
 	*x = Document{}
-	mi := &file_catalog_proto_msgTypes[17]
+	mi := &file_catalog_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1387,7 +1447,7 @@ func (x *Document) String() string {
 func (*Document) ProtoMessage() {}
 
 func (x *Document) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[17]
+	mi := &file_catalog_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1400,7 +1460,7 @@ func (x *Document) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Document.ProtoReflect.Descriptor instead.
 func (*Document) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{17}
+	return file_catalog_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Document) GetVersion() uint32 {
@@ -1428,7 +1488,7 @@ type Setting struct {
 
 func (x *Setting) Reset() {
 	*x = Setting{}
-	mi := &file_catalog_proto_msgTypes[18]
+	mi := &file_catalog_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1440,7 +1500,7 @@ func (x *Setting) String() string {
 func (*Setting) ProtoMessage() {}
 
 func (x *Setting) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[18]
+	mi := &file_catalog_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1453,7 +1513,7 @@ func (x *Setting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Setting.ProtoReflect.Descriptor instead.
 func (*Setting) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{18}
+	return file_catalog_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Setting) GetVersion() uint32 {
@@ -1500,7 +1560,7 @@ type Layout struct {
 
 func (x *Layout) Reset() {
 	*x = Layout{}
-	mi := &file_catalog_proto_msgTypes[19]
+	mi := &file_catalog_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1512,7 +1572,7 @@ func (x *Layout) String() string {
 func (*Layout) ProtoMessage() {}
 
 func (x *Layout) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[19]
+	mi := &file_catalog_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1525,7 +1585,7 @@ func (x *Layout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Layout.ProtoReflect.Descriptor instead.
 func (*Layout) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{19}
+	return file_catalog_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Layout) GetVersion() uint32 {
@@ -1608,7 +1668,7 @@ type BucketCopies struct {
 
 func (x *BucketCopies) Reset() {
 	*x = BucketCopies{}
-	mi := &file_catalog_proto_msgTypes[20]
+	mi := &file_catalog_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1620,7 +1680,7 @@ func (x *BucketCopies) String() string {
 func (*BucketCopies) ProtoMessage() {}
 
 func (x *BucketCopies) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[20]
+	mi := &file_catalog_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1633,7 +1693,7 @@ func (x *BucketCopies) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BucketCopies.ProtoReflect.Descriptor instead.
 func (*BucketCopies) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{20}
+	return file_catalog_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *BucketCopies) GetBucket() uint64 {
@@ -1660,7 +1720,7 @@ type Former struct {
 
 func (x *Former) Reset() {
 	*x = Former{}
-	mi := &file_catalog_proto_msgTypes[21]
+	mi := &file_catalog_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1672,7 +1732,7 @@ func (x *Former) String() string {
 func (*Former) ProtoMessage() {}
 
 func (x *Former) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[21]
+	mi := &file_catalog_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1685,7 +1745,7 @@ func (x *Former) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Former.ProtoReflect.Descriptor instead.
 func (*Former) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{21}
+	return file_catalog_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Former) GetNode() []byte {
@@ -1740,6 +1800,8 @@ type Command struct {
 	//	*Command_DeleteBucket
 	//	*Command_RenameBucket
 	//	*Command_ChooseCopies
+	//	*Command_AddAlias
+	//	*Command_RemoveAlias
 	//	*Command_Ensure
 	//	*Command_SetSetting
 	//	*Command_Batch
@@ -1753,7 +1815,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_catalog_proto_msgTypes[22]
+	mi := &file_catalog_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1765,7 +1827,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[22]
+	mi := &file_catalog_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1778,7 +1840,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{22}
+	return file_catalog_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Command) GetVersion() uint32 {
@@ -2090,6 +2152,24 @@ func (x *Command) GetChooseCopies() *ChooseCopies {
 	return nil
 }
 
+func (x *Command) GetAddAlias() *ChangeAlias {
+	if x != nil {
+		if x, ok := x.Change.(*Command_AddAlias); ok {
+			return x.AddAlias
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRemoveAlias() *ChangeAlias {
+	if x != nil {
+		if x, ok := x.Change.(*Command_RemoveAlias); ok {
+			return x.RemoveAlias
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetEnsure() *Ensure {
 	if x != nil {
 		if x, ok := x.Change.(*Command_Ensure); ok {
@@ -2274,6 +2354,14 @@ type Command_ChooseCopies struct {
 	ChooseCopies *ChooseCopies `protobuf:"bytes,59,opt,name=choose_copies,json=chooseCopies,proto3,oneof"`
 }
 
+type Command_AddAlias struct {
+	AddAlias *ChangeAlias `protobuf:"bytes,63,opt,name=add_alias,json=addAlias,proto3,oneof"`
+}
+
+type Command_RemoveAlias struct {
+	RemoveAlias *ChangeAlias `protobuf:"bytes,64,opt,name=remove_alias,json=removeAlias,proto3,oneof"`
+}
+
 type Command_Ensure struct {
 	Ensure *Ensure `protobuf:"bytes,60,opt,name=ensure,proto3,oneof"`
 }
@@ -2358,6 +2446,10 @@ func (*Command_RenameBucket) isCommand_Change() {}
 
 func (*Command_ChooseCopies) isCommand_Change() {}
 
+func (*Command_AddAlias) isCommand_Change() {}
+
+func (*Command_RemoveAlias) isCommand_Change() {}
+
 func (*Command_Ensure) isCommand_Change() {}
 
 func (*Command_SetSetting) isCommand_Change() {}
@@ -2377,7 +2469,7 @@ type Announce struct {
 
 func (x *Announce) Reset() {
 	*x = Announce{}
-	mi := &file_catalog_proto_msgTypes[23]
+	mi := &file_catalog_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2389,7 +2481,7 @@ func (x *Announce) String() string {
 func (*Announce) ProtoMessage() {}
 
 func (x *Announce) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[23]
+	mi := &file_catalog_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2402,7 +2494,7 @@ func (x *Announce) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Announce.ProtoReflect.Descriptor instead.
 func (*Announce) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{23}
+	return file_catalog_proto_rawDescGZIP(), []int{24}
 }
 
 // Withdraw takes announcements back whose changes did not come.
@@ -2415,7 +2507,7 @@ type Withdraw struct {
 
 func (x *Withdraw) Reset() {
 	*x = Withdraw{}
-	mi := &file_catalog_proto_msgTypes[24]
+	mi := &file_catalog_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2427,7 +2519,7 @@ func (x *Withdraw) String() string {
 func (*Withdraw) ProtoMessage() {}
 
 func (x *Withdraw) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[24]
+	mi := &file_catalog_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2440,7 +2532,7 @@ func (x *Withdraw) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Withdraw.ProtoReflect.Descriptor instead.
 func (*Withdraw) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{24}
+	return file_catalog_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Withdraw) GetAnnounced() []uint64 {
@@ -2464,7 +2556,7 @@ type Init struct {
 
 func (x *Init) Reset() {
 	*x = Init{}
-	mi := &file_catalog_proto_msgTypes[25]
+	mi := &file_catalog_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2476,7 +2568,7 @@ func (x *Init) String() string {
 func (*Init) ProtoMessage() {}
 
 func (x *Init) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[25]
+	mi := &file_catalog_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2489,7 +2581,7 @@ func (x *Init) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Init.ProtoReflect.Descriptor instead.
 func (*Init) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{25}
+	return file_catalog_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Init) GetClusterId() []byte {
@@ -2543,7 +2635,7 @@ type RaiseFormat struct {
 
 func (x *RaiseFormat) Reset() {
 	*x = RaiseFormat{}
-	mi := &file_catalog_proto_msgTypes[26]
+	mi := &file_catalog_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2555,7 +2647,7 @@ func (x *RaiseFormat) String() string {
 func (*RaiseFormat) ProtoMessage() {}
 
 func (x *RaiseFormat) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[26]
+	mi := &file_catalog_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2568,7 +2660,7 @@ func (x *RaiseFormat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseFormat.ProtoReflect.Descriptor instead.
 func (*RaiseFormat) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{26}
+	return file_catalog_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RaiseFormat) GetFormat() uint32 {
@@ -2587,7 +2679,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_catalog_proto_msgTypes[27]
+	mi := &file_catalog_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2599,7 +2691,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[27]
+	mi := &file_catalog_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2612,7 +2704,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{27}
+	return file_catalog_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *PutNode) GetNode() *Node {
@@ -2633,7 +2725,7 @@ type NameNode struct {
 
 func (x *NameNode) Reset() {
 	*x = NameNode{}
-	mi := &file_catalog_proto_msgTypes[28]
+	mi := &file_catalog_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2645,7 +2737,7 @@ func (x *NameNode) String() string {
 func (*NameNode) ProtoMessage() {}
 
 func (x *NameNode) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[28]
+	mi := &file_catalog_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2658,7 +2750,7 @@ func (x *NameNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameNode.ProtoReflect.Descriptor instead.
 func (*NameNode) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{28}
+	return file_catalog_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *NameNode) GetId() []byte {
@@ -2697,7 +2789,7 @@ type Recover struct {
 
 func (x *Recover) Reset() {
 	*x = Recover{}
-	mi := &file_catalog_proto_msgTypes[29]
+	mi := &file_catalog_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2709,7 +2801,7 @@ func (x *Recover) String() string {
 func (*Recover) ProtoMessage() {}
 
 func (x *Recover) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[29]
+	mi := &file_catalog_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2722,7 +2814,7 @@ func (x *Recover) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recover.ProtoReflect.Descriptor instead.
 func (*Recover) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{29}
+	return file_catalog_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Recover) GetLost() [][]byte {
@@ -2763,7 +2855,7 @@ type GroupMember struct {
 
 func (x *GroupMember) Reset() {
 	*x = GroupMember{}
-	mi := &file_catalog_proto_msgTypes[30]
+	mi := &file_catalog_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2775,7 +2867,7 @@ func (x *GroupMember) String() string {
 func (*GroupMember) ProtoMessage() {}
 
 func (x *GroupMember) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[30]
+	mi := &file_catalog_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2788,7 +2880,7 @@ func (x *GroupMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMember.ProtoReflect.Descriptor instead.
 func (*GroupMember) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{30}
+	return file_catalog_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GroupMember) GetGroup() uint32 {
@@ -2823,7 +2915,7 @@ type UpdateNode struct {
 
 func (x *UpdateNode) Reset() {
 	*x = UpdateNode{}
-	mi := &file_catalog_proto_msgTypes[31]
+	mi := &file_catalog_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2835,7 +2927,7 @@ func (x *UpdateNode) String() string {
 func (*UpdateNode) ProtoMessage() {}
 
 func (x *UpdateNode) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[31]
+	mi := &file_catalog_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2848,7 +2940,7 @@ func (x *UpdateNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNode.ProtoReflect.Descriptor instead.
 func (*UpdateNode) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{31}
+	return file_catalog_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *UpdateNode) GetId() []byte {
@@ -2930,7 +3022,7 @@ type Strings struct {
 
 func (x *Strings) Reset() {
 	*x = Strings{}
-	mi := &file_catalog_proto_msgTypes[32]
+	mi := &file_catalog_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2942,7 +3034,7 @@ func (x *Strings) String() string {
 func (*Strings) ProtoMessage() {}
 
 func (x *Strings) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[32]
+	mi := &file_catalog_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2955,7 +3047,7 @@ func (x *Strings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Strings.ProtoReflect.Descriptor instead.
 func (*Strings) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{32}
+	return file_catalog_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Strings) GetValues() []string {
@@ -2974,7 +3066,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_catalog_proto_msgTypes[33]
+	mi := &file_catalog_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2986,7 +3078,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[33]
+	mi := &file_catalog_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2999,7 +3091,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{33}
+	return file_catalog_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RemoveNode) GetId() []byte {
@@ -3018,7 +3110,7 @@ type CreateGroup struct {
 
 func (x *CreateGroup) Reset() {
 	*x = CreateGroup{}
-	mi := &file_catalog_proto_msgTypes[34]
+	mi := &file_catalog_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3030,7 +3122,7 @@ func (x *CreateGroup) String() string {
 func (*CreateGroup) ProtoMessage() {}
 
 func (x *CreateGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[34]
+	mi := &file_catalog_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3043,7 +3135,7 @@ func (x *CreateGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGroup.ProtoReflect.Descriptor instead.
 func (*CreateGroup) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{34}
+	return file_catalog_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CreateGroup) GetNodes() [][]byte {
@@ -3064,7 +3156,7 @@ type AddMember struct {
 
 func (x *AddMember) Reset() {
 	*x = AddMember{}
-	mi := &file_catalog_proto_msgTypes[35]
+	mi := &file_catalog_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3076,7 +3168,7 @@ func (x *AddMember) String() string {
 func (*AddMember) ProtoMessage() {}
 
 func (x *AddMember) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[35]
+	mi := &file_catalog_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3089,7 +3181,7 @@ func (x *AddMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMember.ProtoReflect.Descriptor instead.
 func (*AddMember) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{35}
+	return file_catalog_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AddMember) GetGroup() uint32 {
@@ -3125,7 +3217,7 @@ type PromoteMember struct {
 
 func (x *PromoteMember) Reset() {
 	*x = PromoteMember{}
-	mi := &file_catalog_proto_msgTypes[36]
+	mi := &file_catalog_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3137,7 +3229,7 @@ func (x *PromoteMember) String() string {
 func (*PromoteMember) ProtoMessage() {}
 
 func (x *PromoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[36]
+	mi := &file_catalog_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3150,7 +3242,7 @@ func (x *PromoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteMember.ProtoReflect.Descriptor instead.
 func (*PromoteMember) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{36}
+	return file_catalog_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *PromoteMember) GetGroup() uint32 {
@@ -3184,7 +3276,7 @@ type RemoveMember struct {
 
 func (x *RemoveMember) Reset() {
 	*x = RemoveMember{}
-	mi := &file_catalog_proto_msgTypes[37]
+	mi := &file_catalog_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3196,7 +3288,7 @@ func (x *RemoveMember) String() string {
 func (*RemoveMember) ProtoMessage() {}
 
 func (x *RemoveMember) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[37]
+	mi := &file_catalog_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3209,7 +3301,7 @@ func (x *RemoveMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMember.ProtoReflect.Descriptor instead.
 func (*RemoveMember) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{37}
+	return file_catalog_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RemoveMember) GetGroup() uint32 {
@@ -3236,7 +3328,7 @@ type SetLayout struct {
 
 func (x *SetLayout) Reset() {
 	*x = SetLayout{}
-	mi := &file_catalog_proto_msgTypes[38]
+	mi := &file_catalog_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3248,7 +3340,7 @@ func (x *SetLayout) String() string {
 func (*SetLayout) ProtoMessage() {}
 
 func (x *SetLayout) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[38]
+	mi := &file_catalog_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3261,7 +3353,7 @@ func (x *SetLayout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLayout.ProtoReflect.Descriptor instead.
 func (*SetLayout) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{38}
+	return file_catalog_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SetLayout) GetLayout() *Layout {
@@ -3288,7 +3380,7 @@ type NodeRole struct {
 
 func (x *NodeRole) Reset() {
 	*x = NodeRole{}
-	mi := &file_catalog_proto_msgTypes[39]
+	mi := &file_catalog_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3300,7 +3392,7 @@ func (x *NodeRole) String() string {
 func (*NodeRole) ProtoMessage() {}
 
 func (x *NodeRole) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[39]
+	mi := &file_catalog_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3313,7 +3405,7 @@ func (x *NodeRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRole.ProtoReflect.Descriptor instead.
 func (*NodeRole) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{39}
+	return file_catalog_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *NodeRole) GetNode() []byte {
@@ -3339,7 +3431,7 @@ type RetireLayouts struct {
 
 func (x *RetireLayouts) Reset() {
 	*x = RetireLayouts{}
-	mi := &file_catalog_proto_msgTypes[40]
+	mi := &file_catalog_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3351,7 +3443,7 @@ func (x *RetireLayouts) String() string {
 func (*RetireLayouts) ProtoMessage() {}
 
 func (x *RetireLayouts) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[40]
+	mi := &file_catalog_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3364,7 +3456,7 @@ func (x *RetireLayouts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireLayouts.ProtoReflect.Descriptor instead.
 func (*RetireLayouts) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{40}
+	return file_catalog_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RetireLayouts) GetBefore() uint64 {
@@ -3386,7 +3478,7 @@ type ProveLayout struct {
 
 func (x *ProveLayout) Reset() {
 	*x = ProveLayout{}
-	mi := &file_catalog_proto_msgTypes[41]
+	mi := &file_catalog_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3398,7 +3490,7 @@ func (x *ProveLayout) String() string {
 func (*ProveLayout) ProtoMessage() {}
 
 func (x *ProveLayout) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[41]
+	mi := &file_catalog_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3411,7 +3503,7 @@ func (x *ProveLayout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProveLayout.ProtoReflect.Descriptor instead.
 func (*ProveLayout) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{41}
+	return file_catalog_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ProveLayout) GetNode() []byte {
@@ -3445,7 +3537,7 @@ type StageCopies struct {
 
 func (x *StageCopies) Reset() {
 	*x = StageCopies{}
-	mi := &file_catalog_proto_msgTypes[42]
+	mi := &file_catalog_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3457,7 +3549,7 @@ func (x *StageCopies) String() string {
 func (*StageCopies) ProtoMessage() {}
 
 func (x *StageCopies) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[42]
+	mi := &file_catalog_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3470,7 +3562,7 @@ func (x *StageCopies) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StageCopies.ProtoReflect.Descriptor instead.
 func (*StageCopies) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{42}
+	return file_catalog_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *StageCopies) GetCopies() uint32 {
@@ -3492,7 +3584,7 @@ type ChooseCopies struct {
 
 func (x *ChooseCopies) Reset() {
 	*x = ChooseCopies{}
-	mi := &file_catalog_proto_msgTypes[43]
+	mi := &file_catalog_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3504,7 +3596,7 @@ func (x *ChooseCopies) String() string {
 func (*ChooseCopies) ProtoMessage() {}
 
 func (x *ChooseCopies) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[43]
+	mi := &file_catalog_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3517,7 +3609,7 @@ func (x *ChooseCopies) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChooseCopies.ProtoReflect.Descriptor instead.
 func (*ChooseCopies) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{43}
+	return file_catalog_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ChooseCopies) GetBucket() uint64 {
@@ -3553,7 +3645,7 @@ type CreateAccount struct {
 
 func (x *CreateAccount) Reset() {
 	*x = CreateAccount{}
-	mi := &file_catalog_proto_msgTypes[44]
+	mi := &file_catalog_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3565,7 +3657,7 @@ func (x *CreateAccount) String() string {
 func (*CreateAccount) ProtoMessage() {}
 
 func (x *CreateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[44]
+	mi := &file_catalog_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3578,7 +3670,7 @@ func (x *CreateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAccount.ProtoReflect.Descriptor instead.
 func (*CreateAccount) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{44}
+	return file_catalog_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *CreateAccount) GetId() []byte {
@@ -3622,7 +3714,7 @@ type UpdateAccount struct {
 
 func (x *UpdateAccount) Reset() {
 	*x = UpdateAccount{}
-	mi := &file_catalog_proto_msgTypes[45]
+	mi := &file_catalog_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3634,7 +3726,7 @@ func (x *UpdateAccount) String() string {
 func (*UpdateAccount) ProtoMessage() {}
 
 func (x *UpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[45]
+	mi := &file_catalog_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3647,7 +3739,7 @@ func (x *UpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAccount.ProtoReflect.Descriptor instead.
 func (*UpdateAccount) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{45}
+	return file_catalog_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *UpdateAccount) GetId() []byte {
@@ -3694,7 +3786,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_catalog_proto_msgTypes[46]
+	mi := &file_catalog_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3706,7 +3798,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[46]
+	mi := &file_catalog_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3719,7 +3811,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{46}
+	return file_catalog_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *DeleteAccount) GetId() []byte {
@@ -3748,7 +3840,7 @@ type CreateKey struct {
 
 func (x *CreateKey) Reset() {
 	*x = CreateKey{}
-	mi := &file_catalog_proto_msgTypes[47]
+	mi := &file_catalog_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3760,7 +3852,7 @@ func (x *CreateKey) String() string {
 func (*CreateKey) ProtoMessage() {}
 
 func (x *CreateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[47]
+	mi := &file_catalog_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3773,7 +3865,7 @@ func (x *CreateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKey.ProtoReflect.Descriptor instead.
 func (*CreateKey) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{47}
+	return file_catalog_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *CreateKey) GetId() string {
@@ -3870,7 +3962,7 @@ type UpdateKey struct {
 
 func (x *UpdateKey) Reset() {
 	*x = UpdateKey{}
-	mi := &file_catalog_proto_msgTypes[48]
+	mi := &file_catalog_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3882,7 +3974,7 @@ func (x *UpdateKey) String() string {
 func (*UpdateKey) ProtoMessage() {}
 
 func (x *UpdateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[48]
+	mi := &file_catalog_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3895,7 +3987,7 @@ func (x *UpdateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateKey.ProtoReflect.Descriptor instead.
 func (*UpdateKey) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{48}
+	return file_catalog_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *UpdateKey) GetId() string {
@@ -3970,7 +4062,7 @@ type Scope struct {
 
 func (x *Scope) Reset() {
 	*x = Scope{}
-	mi := &file_catalog_proto_msgTypes[49]
+	mi := &file_catalog_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3982,7 +4074,7 @@ func (x *Scope) String() string {
 func (*Scope) ProtoMessage() {}
 
 func (x *Scope) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[49]
+	mi := &file_catalog_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3995,7 +4087,7 @@ func (x *Scope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scope.ProtoReflect.Descriptor instead.
 func (*Scope) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{49}
+	return file_catalog_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Scope) GetGrants() []*ScopeGrant {
@@ -4014,7 +4106,7 @@ type DeleteKey struct {
 
 func (x *DeleteKey) Reset() {
 	*x = DeleteKey{}
-	mi := &file_catalog_proto_msgTypes[50]
+	mi := &file_catalog_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4026,7 +4118,7 @@ func (x *DeleteKey) String() string {
 func (*DeleteKey) ProtoMessage() {}
 
 func (x *DeleteKey) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[50]
+	mi := &file_catalog_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4039,7 +4131,7 @@ func (x *DeleteKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteKey.ProtoReflect.Descriptor instead.
 func (*DeleteKey) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{50}
+	return file_catalog_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *DeleteKey) GetId() string {
@@ -4060,7 +4152,7 @@ type CreateUser struct {
 
 func (x *CreateUser) Reset() {
 	*x = CreateUser{}
-	mi := &file_catalog_proto_msgTypes[51]
+	mi := &file_catalog_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4072,7 +4164,7 @@ func (x *CreateUser) String() string {
 func (*CreateUser) ProtoMessage() {}
 
 func (x *CreateUser) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[51]
+	mi := &file_catalog_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4085,7 +4177,7 @@ func (x *CreateUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateUser.ProtoReflect.Descriptor instead.
 func (*CreateUser) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{51}
+	return file_catalog_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *CreateUser) GetAccount() []byte {
@@ -4119,7 +4211,7 @@ type DeleteUser struct {
 
 func (x *DeleteUser) Reset() {
 	*x = DeleteUser{}
-	mi := &file_catalog_proto_msgTypes[52]
+	mi := &file_catalog_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4131,7 +4223,7 @@ func (x *DeleteUser) String() string {
 func (*DeleteUser) ProtoMessage() {}
 
 func (x *DeleteUser) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[52]
+	mi := &file_catalog_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4144,7 +4236,7 @@ func (x *DeleteUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteUser.ProtoReflect.Descriptor instead.
 func (*DeleteUser) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{52}
+	return file_catalog_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *DeleteUser) GetAccount() []byte {
@@ -4173,7 +4265,7 @@ type SetUserPolicy struct {
 
 func (x *SetUserPolicy) Reset() {
 	*x = SetUserPolicy{}
-	mi := &file_catalog_proto_msgTypes[53]
+	mi := &file_catalog_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4185,7 +4277,7 @@ func (x *SetUserPolicy) String() string {
 func (*SetUserPolicy) ProtoMessage() {}
 
 func (x *SetUserPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[53]
+	mi := &file_catalog_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4198,7 +4290,7 @@ func (x *SetUserPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetUserPolicy.ProtoReflect.Descriptor instead.
 func (*SetUserPolicy) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{53}
+	return file_catalog_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SetUserPolicy) GetAccount() []byte {
@@ -4242,7 +4334,7 @@ type CreateBucket struct {
 
 func (x *CreateBucket) Reset() {
 	*x = CreateBucket{}
-	mi := &file_catalog_proto_msgTypes[54]
+	mi := &file_catalog_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4254,7 +4346,7 @@ func (x *CreateBucket) String() string {
 func (*CreateBucket) ProtoMessage() {}
 
 func (x *CreateBucket) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[54]
+	mi := &file_catalog_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4267,7 +4359,7 @@ func (x *CreateBucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBucket.ProtoReflect.Descriptor instead.
 func (*CreateBucket) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{54}
+	return file_catalog_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *CreateBucket) GetName() string {
@@ -4316,7 +4408,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_catalog_proto_msgTypes[55]
+	mi := &file_catalog_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4328,7 +4420,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[55]
+	mi := &file_catalog_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4341,7 +4433,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{55}
+	return file_catalog_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Grant) GetBucket() uint64 {
@@ -4377,7 +4469,7 @@ type SetDocument struct {
 
 func (x *SetDocument) Reset() {
 	*x = SetDocument{}
-	mi := &file_catalog_proto_msgTypes[56]
+	mi := &file_catalog_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4389,7 +4481,7 @@ func (x *SetDocument) String() string {
 func (*SetDocument) ProtoMessage() {}
 
 func (x *SetDocument) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[56]
+	mi := &file_catalog_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4402,7 +4494,7 @@ func (x *SetDocument) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDocument.ProtoReflect.Descriptor instead.
 func (*SetDocument) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{56}
+	return file_catalog_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SetDocument) GetBucket() uint64 {
@@ -4444,7 +4536,7 @@ type SetLimits struct {
 
 func (x *SetLimits) Reset() {
 	*x = SetLimits{}
-	mi := &file_catalog_proto_msgTypes[57]
+	mi := &file_catalog_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4456,7 +4548,7 @@ func (x *SetLimits) String() string {
 func (*SetLimits) ProtoMessage() {}
 
 func (x *SetLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[57]
+	mi := &file_catalog_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4469,7 +4561,7 @@ func (x *SetLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLimits.ProtoReflect.Descriptor instead.
 func (*SetLimits) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{57}
+	return file_catalog_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SetLimits) GetBucket() uint64 {
@@ -4503,7 +4595,7 @@ type DeleteBucket struct {
 
 func (x *DeleteBucket) Reset() {
 	*x = DeleteBucket{}
-	mi := &file_catalog_proto_msgTypes[58]
+	mi := &file_catalog_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4515,7 +4607,7 @@ func (x *DeleteBucket) String() string {
 func (*DeleteBucket) ProtoMessage() {}
 
 func (x *DeleteBucket) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[58]
+	mi := &file_catalog_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4528,7 +4620,7 @@ func (x *DeleteBucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteBucket.ProtoReflect.Descriptor instead.
 func (*DeleteBucket) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{58}
+	return file_catalog_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *DeleteBucket) GetBucket() uint64 {
@@ -4548,7 +4640,7 @@ type RenameBucket struct {
 
 func (x *RenameBucket) Reset() {
 	*x = RenameBucket{}
-	mi := &file_catalog_proto_msgTypes[59]
+	mi := &file_catalog_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4560,7 +4652,7 @@ func (x *RenameBucket) String() string {
 func (*RenameBucket) ProtoMessage() {}
 
 func (x *RenameBucket) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[59]
+	mi := &file_catalog_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4573,7 +4665,7 @@ func (x *RenameBucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameBucket.ProtoReflect.Descriptor instead.
 func (*RenameBucket) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{59}
+	return file_catalog_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RenameBucket) GetBucket() uint64 {
@@ -4590,6 +4682,74 @@ func (x *RenameBucket) GetName() string {
 	return ""
 }
 
+type ChangeAlias struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bucket        uint64                 `protobuf:"varint,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Key           string                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`                 // as in Alias
+	Placeholder   string                 `protobuf:"bytes,4,opt,name=placeholder,proto3" json:"placeholder,omitempty"` // the bucket's new name if it loses its last global one
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeAlias) Reset() {
+	*x = ChangeAlias{}
+	mi := &file_catalog_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeAlias) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeAlias) ProtoMessage() {}
+
+func (x *ChangeAlias) ProtoReflect() protoreflect.Message {
+	mi := &file_catalog_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeAlias.ProtoReflect.Descriptor instead.
+func (*ChangeAlias) Descriptor() ([]byte, []int) {
+	return file_catalog_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *ChangeAlias) GetBucket() uint64 {
+	if x != nil {
+		return x.Bucket
+	}
+	return 0
+}
+
+func (x *ChangeAlias) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ChangeAlias) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ChangeAlias) GetPlaceholder() string {
+	if x != nil {
+		return x.Placeholder
+	}
+	return ""
+}
+
 type Ensure struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           *CreateKey             `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -4600,7 +4760,7 @@ type Ensure struct {
 
 func (x *Ensure) Reset() {
 	*x = Ensure{}
-	mi := &file_catalog_proto_msgTypes[60]
+	mi := &file_catalog_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4612,7 +4772,7 @@ func (x *Ensure) String() string {
 func (*Ensure) ProtoMessage() {}
 
 func (x *Ensure) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[60]
+	mi := &file_catalog_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4625,7 +4785,7 @@ func (x *Ensure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ensure.ProtoReflect.Descriptor instead.
 func (*Ensure) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{60}
+	return file_catalog_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Ensure) GetKey() *CreateKey {
@@ -4653,7 +4813,7 @@ type SetSetting struct {
 
 func (x *SetSetting) Reset() {
 	*x = SetSetting{}
-	mi := &file_catalog_proto_msgTypes[61]
+	mi := &file_catalog_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4665,7 +4825,7 @@ func (x *SetSetting) String() string {
 func (*SetSetting) ProtoMessage() {}
 
 func (x *SetSetting) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[61]
+	mi := &file_catalog_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4678,7 +4838,7 @@ func (x *SetSetting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSetting.ProtoReflect.Descriptor instead.
 func (*SetSetting) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{61}
+	return file_catalog_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *SetSetting) GetName() string {
@@ -4714,7 +4874,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_catalog_proto_msgTypes[62]
+	mi := &file_catalog_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4726,7 +4886,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[62]
+	mi := &file_catalog_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4739,7 +4899,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{62}
+	return file_catalog_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Batch) GetChanges() []*Command {
@@ -4768,7 +4928,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_catalog_proto_msgTypes[63]
+	mi := &file_catalog_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4780,7 +4940,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[63]
+	mi := &file_catalog_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4793,7 +4953,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{63}
+	return file_catalog_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Result) GetVersion() uint32 {
@@ -4966,7 +5126,7 @@ const file_catalog_proto_rawDesc = "" +
 	"\n" +
 	"ScopeGrant\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x16\n" +
-	"\x06rights\x18\x02 \x01(\rR\x06rights\"\xdf\x02\n" +
+	"\x06rights\x18\x02 \x01(\rR\x06rights\"\x90\x03\n" +
 	"\x06Bucket\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x12\n" +
@@ -4981,7 +5141,11 @@ const file_catalog_proto_rawDesc = "" +
 	" \x01(\x03R\n" +
 	"limitBytes\x12#\n" +
 	"\rlimit_objects\x18\v \x01(\x03R\flimitObjects\x12\x16\n" +
-	"\x06copies\x18\f \x01(\rR\x06copiesJ\x04\b\a\x10\b\"4\n" +
+	"\x06copies\x18\f \x01(\rR\x06copies\x12/\n" +
+	"\aaliases\x18\r \x03(\v2\x15.grange.catalog.AliasR\aaliasesJ\x04\b\a\x10\b\"-\n" +
+	"\x05Alias\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\"4\n" +
 	"\bKeyRange\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\fR\x04from\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\rR\x05group\"4\n" +
@@ -5019,7 +5183,7 @@ const file_catalog_proto_rawDesc = "" +
 	"\x04node\x18\x01 \x01(\fR\x04node\x12\x1e\n" +
 	"\n" +
 	"partitions\x18\x02 \x01(\fR\n" +
-	"partitions\"\xe8\x12\n" +
+	"partitions\"\xe6\x13\n" +
 	"\aCommand\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12*\n" +
@@ -5065,7 +5229,9 @@ const file_catalog_proto_rawDesc = "" +
 	"set_limits\x186 \x01(\v2\x19.grange.catalog.SetLimitsH\x00R\tsetLimits\x12C\n" +
 	"\rdelete_bucket\x189 \x01(\v2\x1c.grange.catalog.DeleteBucketH\x00R\fdeleteBucket\x12C\n" +
 	"\rrename_bucket\x18: \x01(\v2\x1c.grange.catalog.RenameBucketH\x00R\frenameBucket\x12C\n" +
-	"\rchoose_copies\x18; \x01(\v2\x1c.grange.catalog.ChooseCopiesH\x00R\fchooseCopies\x120\n" +
+	"\rchoose_copies\x18; \x01(\v2\x1c.grange.catalog.ChooseCopiesH\x00R\fchooseCopies\x12:\n" +
+	"\tadd_alias\x18? \x01(\v2\x1b.grange.catalog.ChangeAliasH\x00R\baddAlias\x12@\n" +
+	"\fremove_alias\x18@ \x01(\v2\x1b.grange.catalog.ChangeAliasH\x00R\vremoveAlias\x120\n" +
 	"\x06ensure\x18< \x01(\v2\x16.grange.catalog.EnsureH\x00R\x06ensure\x12=\n" +
 	"\vset_setting\x18= \x01(\v2\x1a.grange.catalog.SetSettingH\x00R\n" +
 	"setSetting\x12-\n" +
@@ -5259,7 +5425,12 @@ const file_catalog_proto_rawDesc = "" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\":\n" +
 	"\fRenameBucket\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"M\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"m\n" +
+	"\vChangeAlias\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\x12 \n" +
+	"\vplaceholder\x18\x04 \x01(\tR\vplaceholder\"M\n" +
 	"\x06Ensure\x12+\n" +
 	"\x03key\x18\x01 \x01(\v2\x19.grange.catalog.CreateKeyR\x03key\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\tR\x06bucket\"s\n" +
@@ -5311,7 +5482,7 @@ func file_catalog_proto_rawDescGZIP() []byte {
 }
 
 var file_catalog_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_catalog_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
+var file_catalog_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
 var file_catalog_proto_goTypes = []any{
 	(Code)(0),             // 0: grange.catalog.Code
 	(*Cluster)(nil),       // 1: grange.catalog.Cluster
@@ -5328,56 +5499,58 @@ var file_catalog_proto_goTypes = []any{
 	(*UserPolicy)(nil),    // 12: grange.catalog.UserPolicy
 	(*ScopeGrant)(nil),    // 13: grange.catalog.ScopeGrant
 	(*Bucket)(nil),        // 14: grange.catalog.Bucket
-	(*KeyRange)(nil),      // 15: grange.catalog.KeyRange
-	(*KeyGrant)(nil),      // 16: grange.catalog.KeyGrant
-	(*Reference)(nil),     // 17: grange.catalog.Reference
-	(*Document)(nil),      // 18: grange.catalog.Document
-	(*Setting)(nil),       // 19: grange.catalog.Setting
-	(*Layout)(nil),        // 20: grange.catalog.Layout
-	(*BucketCopies)(nil),  // 21: grange.catalog.BucketCopies
-	(*Former)(nil),        // 22: grange.catalog.Former
-	(*Command)(nil),       // 23: grange.catalog.Command
-	(*Announce)(nil),      // 24: grange.catalog.Announce
-	(*Withdraw)(nil),      // 25: grange.catalog.Withdraw
-	(*Init)(nil),          // 26: grange.catalog.Init
-	(*RaiseFormat)(nil),   // 27: grange.catalog.RaiseFormat
-	(*PutNode)(nil),       // 28: grange.catalog.PutNode
-	(*NameNode)(nil),      // 29: grange.catalog.NameNode
-	(*Recover)(nil),       // 30: grange.catalog.Recover
-	(*GroupMember)(nil),   // 31: grange.catalog.GroupMember
-	(*UpdateNode)(nil),    // 32: grange.catalog.UpdateNode
-	(*Strings)(nil),       // 33: grange.catalog.Strings
-	(*RemoveNode)(nil),    // 34: grange.catalog.RemoveNode
-	(*CreateGroup)(nil),   // 35: grange.catalog.CreateGroup
-	(*AddMember)(nil),     // 36: grange.catalog.AddMember
-	(*PromoteMember)(nil), // 37: grange.catalog.PromoteMember
-	(*RemoveMember)(nil),  // 38: grange.catalog.RemoveMember
-	(*SetLayout)(nil),     // 39: grange.catalog.SetLayout
-	(*NodeRole)(nil),      // 40: grange.catalog.NodeRole
-	(*RetireLayouts)(nil), // 41: grange.catalog.RetireLayouts
-	(*ProveLayout)(nil),   // 42: grange.catalog.ProveLayout
-	(*StageCopies)(nil),   // 43: grange.catalog.StageCopies
-	(*ChooseCopies)(nil),  // 44: grange.catalog.ChooseCopies
-	(*CreateAccount)(nil), // 45: grange.catalog.CreateAccount
-	(*UpdateAccount)(nil), // 46: grange.catalog.UpdateAccount
-	(*DeleteAccount)(nil), // 47: grange.catalog.DeleteAccount
-	(*CreateKey)(nil),     // 48: grange.catalog.CreateKey
-	(*UpdateKey)(nil),     // 49: grange.catalog.UpdateKey
-	(*Scope)(nil),         // 50: grange.catalog.Scope
-	(*DeleteKey)(nil),     // 51: grange.catalog.DeleteKey
-	(*CreateUser)(nil),    // 52: grange.catalog.CreateUser
-	(*DeleteUser)(nil),    // 53: grange.catalog.DeleteUser
-	(*SetUserPolicy)(nil), // 54: grange.catalog.SetUserPolicy
-	(*CreateBucket)(nil),  // 55: grange.catalog.CreateBucket
-	(*Grant)(nil),         // 56: grange.catalog.Grant
-	(*SetDocument)(nil),   // 57: grange.catalog.SetDocument
-	(*SetLimits)(nil),     // 58: grange.catalog.SetLimits
-	(*DeleteBucket)(nil),  // 59: grange.catalog.DeleteBucket
-	(*RenameBucket)(nil),  // 60: grange.catalog.RenameBucket
-	(*Ensure)(nil),        // 61: grange.catalog.Ensure
-	(*SetSetting)(nil),    // 62: grange.catalog.SetSetting
-	(*Batch)(nil),         // 63: grange.catalog.Batch
-	(*Result)(nil),        // 64: grange.catalog.Result
+	(*Alias)(nil),         // 15: grange.catalog.Alias
+	(*KeyRange)(nil),      // 16: grange.catalog.KeyRange
+	(*KeyGrant)(nil),      // 17: grange.catalog.KeyGrant
+	(*Reference)(nil),     // 18: grange.catalog.Reference
+	(*Document)(nil),      // 19: grange.catalog.Document
+	(*Setting)(nil),       // 20: grange.catalog.Setting
+	(*Layout)(nil),        // 21: grange.catalog.Layout
+	(*BucketCopies)(nil),  // 22: grange.catalog.BucketCopies
+	(*Former)(nil),        // 23: grange.catalog.Former
+	(*Command)(nil),       // 24: grange.catalog.Command
+	(*Announce)(nil),      // 25: grange.catalog.Announce
+	(*Withdraw)(nil),      // 26: grange.catalog.Withdraw
+	(*Init)(nil),          // 27: grange.catalog.Init
+	(*RaiseFormat)(nil),   // 28: grange.catalog.RaiseFormat
+	(*PutNode)(nil),       // 29: grange.catalog.PutNode
+	(*NameNode)(nil),      // 30: grange.catalog.NameNode
+	(*Recover)(nil),       // 31: grange.catalog.Recover
+	(*GroupMember)(nil),   // 32: grange.catalog.GroupMember
+	(*UpdateNode)(nil),    // 33: grange.catalog.UpdateNode
+	(*Strings)(nil),       // 34: grange.catalog.Strings
+	(*RemoveNode)(nil),    // 35: grange.catalog.RemoveNode
+	(*CreateGroup)(nil),   // 36: grange.catalog.CreateGroup
+	(*AddMember)(nil),     // 37: grange.catalog.AddMember
+	(*PromoteMember)(nil), // 38: grange.catalog.PromoteMember
+	(*RemoveMember)(nil),  // 39: grange.catalog.RemoveMember
+	(*SetLayout)(nil),     // 40: grange.catalog.SetLayout
+	(*NodeRole)(nil),      // 41: grange.catalog.NodeRole
+	(*RetireLayouts)(nil), // 42: grange.catalog.RetireLayouts
+	(*ProveLayout)(nil),   // 43: grange.catalog.ProveLayout
+	(*StageCopies)(nil),   // 44: grange.catalog.StageCopies
+	(*ChooseCopies)(nil),  // 45: grange.catalog.ChooseCopies
+	(*CreateAccount)(nil), // 46: grange.catalog.CreateAccount
+	(*UpdateAccount)(nil), // 47: grange.catalog.UpdateAccount
+	(*DeleteAccount)(nil), // 48: grange.catalog.DeleteAccount
+	(*CreateKey)(nil),     // 49: grange.catalog.CreateKey
+	(*UpdateKey)(nil),     // 50: grange.catalog.UpdateKey
+	(*Scope)(nil),         // 51: grange.catalog.Scope
+	(*DeleteKey)(nil),     // 52: grange.catalog.DeleteKey
+	(*CreateUser)(nil),    // 53: grange.catalog.CreateUser
+	(*DeleteUser)(nil),    // 54: grange.catalog.DeleteUser
+	(*SetUserPolicy)(nil), // 55: grange.catalog.SetUserPolicy
+	(*CreateBucket)(nil),  // 56: grange.catalog.CreateBucket
+	(*Grant)(nil),         // 57: grange.catalog.Grant
+	(*SetDocument)(nil),   // 58: grange.catalog.SetDocument
+	(*SetLimits)(nil),     // 59: grange.catalog.SetLimits
+	(*DeleteBucket)(nil),  // 60: grange.catalog.DeleteBucket
+	(*RenameBucket)(nil),  // 61: grange.catalog.RenameBucket
+	(*ChangeAlias)(nil),   // 62: grange.catalog.ChangeAlias
+	(*Ensure)(nil),        // 63: grange.catalog.Ensure
+	(*SetSetting)(nil),    // 64: grange.catalog.SetSetting
+	(*Batch)(nil),         // 65: grange.catalog.Batch
+	(*Result)(nil),        // 66: grange.catalog.Result
 }
 var file_catalog_proto_depIdxs = []int32{
 	4,  // 0: grange.catalog.Loads.loads:type_name -> grange.catalog.Load
@@ -5385,74 +5558,77 @@ var file_catalog_proto_depIdxs = []int32{
 	8,  // 2: grange.catalog.Group.members:type_name -> grange.catalog.Member
 	13, // 3: grange.catalog.AccessKey.scope:type_name -> grange.catalog.ScopeGrant
 	12, // 4: grange.catalog.User.policies:type_name -> grange.catalog.UserPolicy
-	15, // 5: grange.catalog.Bucket.ranges:type_name -> grange.catalog.KeyRange
-	16, // 6: grange.catalog.Bucket.grants:type_name -> grange.catalog.KeyGrant
-	22, // 7: grange.catalog.Layout.former:type_name -> grange.catalog.Former
-	21, // 8: grange.catalog.Layout.chosen:type_name -> grange.catalog.BucketCopies
-	26, // 9: grange.catalog.Command.init:type_name -> grange.catalog.Init
-	27, // 10: grange.catalog.Command.raise_format:type_name -> grange.catalog.RaiseFormat
-	28, // 11: grange.catalog.Command.put_node:type_name -> grange.catalog.PutNode
-	32, // 12: grange.catalog.Command.update_node:type_name -> grange.catalog.UpdateNode
-	34, // 13: grange.catalog.Command.remove_node:type_name -> grange.catalog.RemoveNode
-	35, // 14: grange.catalog.Command.create_group:type_name -> grange.catalog.CreateGroup
-	36, // 15: grange.catalog.Command.add_member:type_name -> grange.catalog.AddMember
-	37, // 16: grange.catalog.Command.promote_member:type_name -> grange.catalog.PromoteMember
-	38, // 17: grange.catalog.Command.remove_member:type_name -> grange.catalog.RemoveMember
-	39, // 18: grange.catalog.Command.set_layout:type_name -> grange.catalog.SetLayout
-	41, // 19: grange.catalog.Command.retire_layouts:type_name -> grange.catalog.RetireLayouts
-	42, // 20: grange.catalog.Command.prove_layout:type_name -> grange.catalog.ProveLayout
-	30, // 21: grange.catalog.Command.recover:type_name -> grange.catalog.Recover
-	29, // 22: grange.catalog.Command.name_node:type_name -> grange.catalog.NameNode
-	43, // 23: grange.catalog.Command.stage_copies:type_name -> grange.catalog.StageCopies
-	45, // 24: grange.catalog.Command.create_account:type_name -> grange.catalog.CreateAccount
-	46, // 25: grange.catalog.Command.update_account:type_name -> grange.catalog.UpdateAccount
-	47, // 26: grange.catalog.Command.delete_account:type_name -> grange.catalog.DeleteAccount
-	48, // 27: grange.catalog.Command.create_key:type_name -> grange.catalog.CreateKey
-	49, // 28: grange.catalog.Command.update_key:type_name -> grange.catalog.UpdateKey
-	51, // 29: grange.catalog.Command.delete_key:type_name -> grange.catalog.DeleteKey
-	52, // 30: grange.catalog.Command.create_user:type_name -> grange.catalog.CreateUser
-	53, // 31: grange.catalog.Command.delete_user:type_name -> grange.catalog.DeleteUser
-	54, // 32: grange.catalog.Command.set_user_policy:type_name -> grange.catalog.SetUserPolicy
-	55, // 33: grange.catalog.Command.create_bucket:type_name -> grange.catalog.CreateBucket
-	56, // 34: grange.catalog.Command.grant:type_name -> grange.catalog.Grant
-	56, // 35: grange.catalog.Command.revoke:type_name -> grange.catalog.Grant
-	57, // 36: grange.catalog.Command.set_document:type_name -> grange.catalog.SetDocument
-	58, // 37: grange.catalog.Command.set_limits:type_name -> grange.catalog.SetLimits
-	59, // 38: grange.catalog.Command.delete_bucket:type_name -> grange.catalog.DeleteBucket
-	60, // 39: grange.catalog.Command.rename_bucket:type_name -> grange.catalog.RenameBucket
-	44, // 40: grange.catalog.Command.choose_copies:type_name -> grange.catalog.ChooseCopies
-	61, // 41: grange.catalog.Command.ensure:type_name -> grange.catalog.Ensure
-	62, // 42: grange.catalog.Command.set_setting:type_name -> grange.catalog.SetSetting
-	63, // 43: grange.catalog.Command.batch:type_name -> grange.catalog.Batch
-	24, // 44: grange.catalog.Command.announce:type_name -> grange.catalog.Announce
-	25, // 45: grange.catalog.Command.withdraw:type_name -> grange.catalog.Withdraw
-	5,  // 46: grange.catalog.Init.first:type_name -> grange.catalog.Node
-	5,  // 47: grange.catalog.PutNode.node:type_name -> grange.catalog.Node
-	31, // 48: grange.catalog.Recover.kept:type_name -> grange.catalog.GroupMember
-	31, // 49: grange.catalog.Recover.given_up:type_name -> grange.catalog.GroupMember
-	20, // 50: grange.catalog.Recover.layout:type_name -> grange.catalog.Layout
-	33, // 51: grange.catalog.UpdateNode.disks:type_name -> grange.catalog.Strings
-	6,  // 52: grange.catalog.UpdateNode.proposed:type_name -> grange.catalog.Role
-	20, // 53: grange.catalog.SetLayout.layout:type_name -> grange.catalog.Layout
-	40, // 54: grange.catalog.SetLayout.roles:type_name -> grange.catalog.NodeRole
-	6,  // 55: grange.catalog.NodeRole.role:type_name -> grange.catalog.Role
-	20, // 56: grange.catalog.ChooseCopies.layout:type_name -> grange.catalog.Layout
-	13, // 57: grange.catalog.CreateKey.scope:type_name -> grange.catalog.ScopeGrant
-	50, // 58: grange.catalog.UpdateKey.scope:type_name -> grange.catalog.Scope
-	13, // 59: grange.catalog.Scope.grants:type_name -> grange.catalog.ScopeGrant
-	48, // 60: grange.catalog.Ensure.key:type_name -> grange.catalog.CreateKey
-	23, // 61: grange.catalog.Batch.changes:type_name -> grange.catalog.Command
-	0,  // 62: grange.catalog.Result.code:type_name -> grange.catalog.Code
-	1,  // 63: grange.catalog.Result.cluster:type_name -> grange.catalog.Cluster
-	9,  // 64: grange.catalog.Result.account:type_name -> grange.catalog.Account
-	10, // 65: grange.catalog.Result.key:type_name -> grange.catalog.AccessKey
-	14, // 66: grange.catalog.Result.bucket:type_name -> grange.catalog.Bucket
-	11, // 67: grange.catalog.Result.user:type_name -> grange.catalog.User
-	68, // [68:68] is the sub-list for method output_type
-	68, // [68:68] is the sub-list for method input_type
-	68, // [68:68] is the sub-list for extension type_name
-	68, // [68:68] is the sub-list for extension extendee
-	0,  // [0:68] is the sub-list for field type_name
+	16, // 5: grange.catalog.Bucket.ranges:type_name -> grange.catalog.KeyRange
+	17, // 6: grange.catalog.Bucket.grants:type_name -> grange.catalog.KeyGrant
+	15, // 7: grange.catalog.Bucket.aliases:type_name -> grange.catalog.Alias
+	23, // 8: grange.catalog.Layout.former:type_name -> grange.catalog.Former
+	22, // 9: grange.catalog.Layout.chosen:type_name -> grange.catalog.BucketCopies
+	27, // 10: grange.catalog.Command.init:type_name -> grange.catalog.Init
+	28, // 11: grange.catalog.Command.raise_format:type_name -> grange.catalog.RaiseFormat
+	29, // 12: grange.catalog.Command.put_node:type_name -> grange.catalog.PutNode
+	33, // 13: grange.catalog.Command.update_node:type_name -> grange.catalog.UpdateNode
+	35, // 14: grange.catalog.Command.remove_node:type_name -> grange.catalog.RemoveNode
+	36, // 15: grange.catalog.Command.create_group:type_name -> grange.catalog.CreateGroup
+	37, // 16: grange.catalog.Command.add_member:type_name -> grange.catalog.AddMember
+	38, // 17: grange.catalog.Command.promote_member:type_name -> grange.catalog.PromoteMember
+	39, // 18: grange.catalog.Command.remove_member:type_name -> grange.catalog.RemoveMember
+	40, // 19: grange.catalog.Command.set_layout:type_name -> grange.catalog.SetLayout
+	42, // 20: grange.catalog.Command.retire_layouts:type_name -> grange.catalog.RetireLayouts
+	43, // 21: grange.catalog.Command.prove_layout:type_name -> grange.catalog.ProveLayout
+	31, // 22: grange.catalog.Command.recover:type_name -> grange.catalog.Recover
+	30, // 23: grange.catalog.Command.name_node:type_name -> grange.catalog.NameNode
+	44, // 24: grange.catalog.Command.stage_copies:type_name -> grange.catalog.StageCopies
+	46, // 25: grange.catalog.Command.create_account:type_name -> grange.catalog.CreateAccount
+	47, // 26: grange.catalog.Command.update_account:type_name -> grange.catalog.UpdateAccount
+	48, // 27: grange.catalog.Command.delete_account:type_name -> grange.catalog.DeleteAccount
+	49, // 28: grange.catalog.Command.create_key:type_name -> grange.catalog.CreateKey
+	50, // 29: grange.catalog.Command.update_key:type_name -> grange.catalog.UpdateKey
+	52, // 30: grange.catalog.Command.delete_key:type_name -> grange.catalog.DeleteKey
+	53, // 31: grange.catalog.Command.create_user:type_name -> grange.catalog.CreateUser
+	54, // 32: grange.catalog.Command.delete_user:type_name -> grange.catalog.DeleteUser
+	55, // 33: grange.catalog.Command.set_user_policy:type_name -> grange.catalog.SetUserPolicy
+	56, // 34: grange.catalog.Command.create_bucket:type_name -> grange.catalog.CreateBucket
+	57, // 35: grange.catalog.Command.grant:type_name -> grange.catalog.Grant
+	57, // 36: grange.catalog.Command.revoke:type_name -> grange.catalog.Grant
+	58, // 37: grange.catalog.Command.set_document:type_name -> grange.catalog.SetDocument
+	59, // 38: grange.catalog.Command.set_limits:type_name -> grange.catalog.SetLimits
+	60, // 39: grange.catalog.Command.delete_bucket:type_name -> grange.catalog.DeleteBucket
+	61, // 40: grange.catalog.Command.rename_bucket:type_name -> grange.catalog.RenameBucket
+	45, // 41: grange.catalog.Command.choose_copies:type_name -> grange.catalog.ChooseCopies
+	62, // 42: grange.catalog.Command.add_alias:type_name -> grange.catalog.ChangeAlias
+	62, // 43: grange.catalog.Command.remove_alias:type_name -> grange.catalog.ChangeAlias
+	63, // 44: grange.catalog.Command.ensure:type_name -> grange.catalog.Ensure
+	64, // 45: grange.catalog.Command.set_setting:type_name -> grange.catalog.SetSetting
+	65, // 46: grange.catalog.Command.batch:type_name -> grange.catalog.Batch
+	25, // 47: grange.catalog.Command.announce:type_name -> grange.catalog.Announce
+	26, // 48: grange.catalog.Command.withdraw:type_name -> grange.catalog.Withdraw
+	5,  // 49: grange.catalog.Init.first:type_name -> grange.catalog.Node
+	5,  // 50: grange.catalog.PutNode.node:type_name -> grange.catalog.Node
+	32, // 51: grange.catalog.Recover.kept:type_name -> grange.catalog.GroupMember
+	32, // 52: grange.catalog.Recover.given_up:type_name -> grange.catalog.GroupMember
+	21, // 53: grange.catalog.Recover.layout:type_name -> grange.catalog.Layout
+	34, // 54: grange.catalog.UpdateNode.disks:type_name -> grange.catalog.Strings
+	6,  // 55: grange.catalog.UpdateNode.proposed:type_name -> grange.catalog.Role
+	21, // 56: grange.catalog.SetLayout.layout:type_name -> grange.catalog.Layout
+	41, // 57: grange.catalog.SetLayout.roles:type_name -> grange.catalog.NodeRole
+	6,  // 58: grange.catalog.NodeRole.role:type_name -> grange.catalog.Role
+	21, // 59: grange.catalog.ChooseCopies.layout:type_name -> grange.catalog.Layout
+	13, // 60: grange.catalog.CreateKey.scope:type_name -> grange.catalog.ScopeGrant
+	51, // 61: grange.catalog.UpdateKey.scope:type_name -> grange.catalog.Scope
+	13, // 62: grange.catalog.Scope.grants:type_name -> grange.catalog.ScopeGrant
+	49, // 63: grange.catalog.Ensure.key:type_name -> grange.catalog.CreateKey
+	24, // 64: grange.catalog.Batch.changes:type_name -> grange.catalog.Command
+	0,  // 65: grange.catalog.Result.code:type_name -> grange.catalog.Code
+	1,  // 66: grange.catalog.Result.cluster:type_name -> grange.catalog.Cluster
+	9,  // 67: grange.catalog.Result.account:type_name -> grange.catalog.Account
+	10, // 68: grange.catalog.Result.key:type_name -> grange.catalog.AccessKey
+	14, // 69: grange.catalog.Result.bucket:type_name -> grange.catalog.Bucket
+	11, // 70: grange.catalog.Result.user:type_name -> grange.catalog.User
+	71, // [71:71] is the sub-list for method output_type
+	71, // [71:71] is the sub-list for method input_type
+	71, // [71:71] is the sub-list for extension type_name
+	71, // [71:71] is the sub-list for extension extendee
+	0,  // [0:71] is the sub-list for field type_name
 }
 
 func init() { file_catalog_proto_init() }
@@ -5460,7 +5636,7 @@ func file_catalog_proto_init() {
 	if File_catalog_proto != nil {
 		return
 	}
-	file_catalog_proto_msgTypes[22].OneofWrappers = []any{
+	file_catalog_proto_msgTypes[23].OneofWrappers = []any{
 		(*Command_Init)(nil),
 		(*Command_RaiseFormat)(nil),
 		(*Command_PutNode)(nil),
@@ -5493,25 +5669,27 @@ func file_catalog_proto_init() {
 		(*Command_DeleteBucket)(nil),
 		(*Command_RenameBucket)(nil),
 		(*Command_ChooseCopies)(nil),
+		(*Command_AddAlias)(nil),
+		(*Command_RemoveAlias)(nil),
 		(*Command_Ensure)(nil),
 		(*Command_SetSetting)(nil),
 		(*Command_Batch)(nil),
 		(*Command_Announce)(nil),
 		(*Command_Withdraw)(nil),
 	}
-	file_catalog_proto_msgTypes[31].OneofWrappers = []any{}
-	file_catalog_proto_msgTypes[45].OneofWrappers = []any{}
-	file_catalog_proto_msgTypes[48].OneofWrappers = []any{}
-	file_catalog_proto_msgTypes[53].OneofWrappers = []any{}
-	file_catalog_proto_msgTypes[56].OneofWrappers = []any{}
-	file_catalog_proto_msgTypes[61].OneofWrappers = []any{}
+	file_catalog_proto_msgTypes[32].OneofWrappers = []any{}
+	file_catalog_proto_msgTypes[46].OneofWrappers = []any{}
+	file_catalog_proto_msgTypes[49].OneofWrappers = []any{}
+	file_catalog_proto_msgTypes[54].OneofWrappers = []any{}
+	file_catalog_proto_msgTypes[57].OneofWrappers = []any{}
+	file_catalog_proto_msgTypes[63].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_catalog_proto_rawDesc), len(file_catalog_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   64,
+			NumMessages:   66,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

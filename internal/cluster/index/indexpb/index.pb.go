@@ -943,6 +943,7 @@ type Record struct {
 	Extents       uint32                 `protobuf:"varint,14,opt,name=extents,proto3" json:"extents,omitempty"`                                  // how many its payload has: tells whether the payload must be read to drop it
 	Lock          *Lock                  `protobuf:"bytes,15,opt,name=lock,proto3" json:"lock,omitempty"`                                         // absent: none
 	PropertyBytes int64                  `protobuf:"varint,16,opt,name=property_bytes,json=propertyBytes,proto3" json:"property_bytes,omitempty"` // of Meta.properties, as far as they count in the bucket's bytes. Needs format 5
+	ImportedAt    int64                  `protobuf:"varint,17,opt,name=imported_at,json=importedAt,proto3" json:"imported_at,omitempty"`          // when a migration wrote it; modified is then the source's date. 0: a client did. Needs format 5
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1085,6 +1086,13 @@ func (x *Record) GetLock() *Lock {
 func (x *Record) GetPropertyBytes() int64 {
 	if x != nil {
 		return x.PropertyBytes
+	}
+	return 0
+}
+
+func (x *Record) GetImportedAt() int64 {
+	if x != nil {
+		return x.ImportedAt
 	}
 	return 0
 }
@@ -5302,7 +5310,7 @@ const file_index_proto_rawDesc = "" +
 	"\talgorithm\x18\x01 \x01(\rR\talgorithm\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\rR\x04type\x12\x10\n" +
 	"\x03sum\x18\x03 \x01(\fR\x03sum\x12\x14\n" +
-	"\x05parts\x18\x04 \x01(\rR\x05parts\"\xc9\x03\n" +
+	"\x05parts\x18\x04 \x01(\rR\x05parts\"\xea\x03\n" +
 	"\x06Record\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06random\x18\x02 \x01(\x06R\x06random\x12#\n" +
@@ -5320,7 +5328,9 @@ const file_index_proto_rawDesc = "" +
 	"\x04null\x18\r \x01(\bR\x04null\x12\x18\n" +
 	"\aextents\x18\x0e \x01(\rR\aextents\x12&\n" +
 	"\x04lock\x18\x0f \x01(\v2\x12.grange.index.LockR\x04lock\x12%\n" +
-	"\x0eproperty_bytes\x18\x10 \x01(\x03R\rpropertyBytes\"0\n" +
+	"\x0eproperty_bytes\x18\x10 \x01(\x03R\rpropertyBytes\x12\x1f\n" +
+	"\vimported_at\x18\x11 \x01(\x03R\n" +
+	"importedAt\"0\n" +
 	"\x04Pair\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\"\xba\x02\n" +

@@ -131,6 +131,7 @@ func recordToPB(v *Version) *indexpb.Record {
 		StorageClass: []byte(v.Meta.StorageClass),
 		Meta:         encodeMeta(&v.Meta),
 		Lock:         lockToPB(v.Lock),
+		ImportedAt:   engine.Millis(v.ImportedAt),
 	}
 }
 
@@ -158,6 +159,7 @@ func recordFromPB(p *indexpb.Record) (Version, error) {
 		Modified:     engine.FromMillis(p.GetModified()),
 		Checksum:     checksumFromPB(p.GetChecksum()),
 		Parts:        int(p.GetParts()),
+		ImportedAt:   engine.FromMillis(p.GetImportedAt()),
 		Lock:         lockFromPB(p.GetLock()),
 		Meta:         Meta{StorageClass: string(p.GetStorageClass())},
 	}

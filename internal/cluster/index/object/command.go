@@ -251,14 +251,32 @@ func (c Put) NeedsFormat() uint32 {
 	if c.ChargeProperties {
 		return format.Five
 	}
-	return ChecksumNeeds(c.Version.Checksum.Algorithm)
+	return versionNeeds(&c.Version)
+}
+
+// NeedsFormat is format.Five if a put is an import.
+func (c ChangeMany) NeedsFormat() uint32 {
+	for i := range c.Puts {
+		if !c.Puts[i].Version.ImportedAt.IsZero() {
+			return format.Five
+		}
+	}
+	return format.One
+}
+
+// versionNeeds is the format that a command needs which writes the version.
+func versionNeeds(v *Version) uint32 {
+	if !v.ImportedAt.IsZero() {
+		return format.Five // an older program would replace the date with the leader's clock
+	}
+	return ChecksumNeeds(v.Checksum.Algorithm)
 }
 
 // NeedsFormat is as that of Put.
 func (c PutPart) NeedsFormat() uint32 { return ChecksumNeeds(c.Part.Checksum.Algorithm) }
 
 // NeedsFormat is as that of Put.
-func (c CompleteUpload) NeedsFormat() uint32 { return ChecksumNeeds(c.Version.Checksum.Algorithm) }
+func (c CompleteUpload) NeedsFormat() uint32 { return versionNeeds(&c.Version) }
 
 // NeedsFormat is as that of Put.
 func (c CreateUpload) NeedsFormat() uint32 {

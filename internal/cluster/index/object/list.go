@@ -45,6 +45,7 @@ type ListEntry struct {
 	Size         int64
 	ETag         string // as in Version
 	Modified     time.Time
+	ImportedAt   time.Time // as in Version
 	Algorithm    checksum.Algorithm
 	ChecksumType checksum.Type
 	StorageClass string // as in Meta
@@ -117,6 +118,7 @@ func entryOf(key string, rec *indexpb.Record) (ListEntry, error) {
 		Size:         rec.GetSize(),
 		ETag:         string(rec.GetEtag()),
 		Modified:     engine.FromMillis(rec.GetModified()),
+		ImportedAt:   engine.FromMillis(rec.GetImportedAt()),
 		Algorithm:    checksum.Algorithm(rec.GetChecksum().GetAlgorithm()),
 		ChecksumType: checksum.Type(rec.GetChecksum().GetType()),
 		StorageClass: string(rec.GetStorageClass()),

@@ -17,6 +17,7 @@ type Life struct {
 	DeleteMarker bool
 	Size         int64
 	Modified     time.Time
+	ImportedAt   time.Time // as in Version
 	Tags         []Tag
 }
 
@@ -80,7 +81,7 @@ func lifeOf(row, value []byte) (Life, error) {
 	tags, err := tagsOf(&rec)
 	l := Life{
 		Key: key, Seq: rec.Seq, DeleteMarker: rec.DeleteMarker, Size: rec.Size,
-		Modified: engine.FromMillis(rec.Modified),
+		Modified: engine.FromMillis(rec.Modified), ImportedAt: engine.FromMillis(rec.ImportedAt),
 	}
 	for _, t := range tags {
 		l.Tags = append(l.Tags, Tag{Key: string(t.GetName()), Value: string(t.GetValue())})

@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -75,9 +76,10 @@ func (c *change) defaultLock(rec *indexpb.Record) {
 	if rule.Mode == engine.NoRetention || rec.GetLock().GetMode() != uint32(engine.NoRetention) {
 		return
 	}
+	written := cmp.Or(rec.GetImportedAt(), rec.GetModified()) // an old date must not shorten the retention
 	rec.Lock = &indexpb.Lock{
 		Mode:  uint32(rule.Mode),
-		Until: time.UnixMilli(rec.GetModified()).UTC().AddDate(rule.Years, 0, rule.Days).UnixMilli(),
+		Until: time.UnixMilli(written).UTC().AddDate(rule.Years, 0, rule.Days).UnixMilli(),
 		Hold:  rec.GetLock().GetHold(),
 	}
 }

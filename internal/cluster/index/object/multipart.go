@@ -135,8 +135,7 @@ func (c *change) completeUpload(p *indexpb.CompleteUpload) (*indexpb.Result, err
 	if !soundRecord(p.GetKey(), rec) || len(p.GetUpload()) != uploadLen || !ascending(p.GetParts()) {
 		return engine.Refuse(engine.Invalid), nil
 	}
-	c.tx.CorrectDate(&rec.Modified)
-	c.tx.Made = rec.Modified
+	c.correctWriteTime(rec)
 	key, upload := string(p.GetKey()), id.Upload(p.GetUpload())
 	row := c.keys().ofUpload(tableUpload, c.bucket, key, upload)
 	var stored indexpb.Upload

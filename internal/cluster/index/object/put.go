@@ -36,9 +36,19 @@ func (c *change) admit(p *indexpb.Put) (Payload, engine.Code) {
 	if !ok || !soundRecord(p.GetKey(), rec) || len(payload.Parts) > 0 {
 		return payload, engine.Invalid
 	}
-	c.tx.CorrectDate(&rec.Modified)
-	c.tx.Made = rec.Modified
+	c.correctWriteTime(rec)
 	return payload, c.admitLock(rec.GetLock())
+}
+
+// correctWriteTime holds the time at which a version is written against the leader's clock. The date that an imported
+// version brings along stays.
+func (c *change) correctWriteTime(rec *indexpb.Record) {
+	written := &rec.Modified
+	if rec.ImportedAt != 0 {
+		written = &rec.ImportedAt
+	}
+	c.tx.CorrectDate(written)
+	c.tx.Made = *written
 }
 
 // put writes the version and its content, whose extents are counted.

@@ -249,7 +249,7 @@ func entriesToPB(entries []ListEntry) []*indexpb.ListingEntry {
 func entryToPB(e *ListEntry) *indexpb.Record {
 	v := Version{
 		Seq: e.ID.Seq(), ID: e.ID, DeleteMarker: e.DeleteMarker, Size: e.Size, ETag: e.ETag, Modified: e.Modified,
-		Meta: Meta{StorageClass: e.StorageClass, Owner: e.Owner},
+		Meta: Meta{StorageClass: e.StorageClass, Owner: e.Owner}, ImportedAt: e.ImportedAt,
 	}
 	p := recordToPB(&v)
 	if e.Algorithm != 0 {

@@ -79,6 +79,9 @@ type Version struct {
 	Lock         Lock
 	Versioned    bool // the bucket's versioning was ever set, so that clients are shown the id, also when it is "null"
 	Meta         Meta
+	// ImportedAt is when a migration wrote the version, whose Modified is then its date in the source. It is zero for
+	// what clients write. It needs format.Five.
+	ImportedAt time.Time
 }
 
 // Payload is the content of a version or of a part: either inline, or extents, or parts (in order).
