@@ -1,10 +1,12 @@
 package s3
 
 import (
+	"cmp"
 	"encoding/xml"
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"grange/internal/cluster/catalog"
@@ -50,10 +52,16 @@ func createBucket(c *call) error {
 			return err
 		}
 	}
-	b, err := c.store.CreateBucket(c.ctx, store.BucketOptions{
-		Name: c.bucketName, Who: c.who, Region: region,
-		ObjectLock: lock,
-	})
+	b, err := c.bucket, store.ErrBucketOwned
+	if b == nil {
+		b, err = c.store.CreateBucket(c.ctx, store.BucketOptions{
+			Name: c.bucketName, Who: c.who, Region: region,
+			ObjectLock: lock,
+		})
+	}
+	if errors.Is(err, store.ErrBucketOwned) && !lock && len(tags) == 0 && open.asked.idle() {
+		return c.answerRecreate(region)
+	}
 	if errors.Is(err, catalog.ErrInvalid) {
 		return fail(InvalidBucketName).because(err)
 	}
@@ -70,6 +78,51 @@ func createBucket(c *call) error {
 		}
 	}
 	c.set("Location", "/"+b.Name)
+	return c.empty(http.StatusOK)
+}
+
+// legacyRegion is the one in which S3 answers 200 to the creation of a bucket that the caller has already.
+const legacyRegion = "us-east-1"
+
+// permitRecreate lets a CreateBucket go on, as a repetition, that names a bucket in which the key may write already:
+// clients such as rclone send one before each upload. refusal is the decision about creating a bucket.
+func (c *call) permitRecreate(refusal error) error {
+	if refusal != nil && (!errors.Is(refusal, &Error{Code: AccessDenied}) || errors.Is(refusal, errExplicitDeny)) {
+		return refusal
+	}
+	b, err := c.resolveBucket(c.bucketName)
+	switch {
+	case errors.Is(err, store.ErrNoBucket):
+		return refusal
+	case err != nil:
+		return err
+	case refusal == nil && b.Name == c.bucketName:
+		return nil // the store answers, and finishes an interrupted deletion
+	case b.Account == c.who.Account && c.who.Rights(b)&(catalog.Write|catalog.Owner) != 0:
+		c.bucket = b
+		return nil
+	case refusal == nil: // a local alias would hide the new bucket
+		return store.ErrBucketExists
+	}
+	return refusal
+}
+
+// answerRecreate answers a CreateBucket for a bucket of the caller's account, and changes nothing. It succeeds in
+// us-east-1 as on AWS, and for a bucket from Garage as it did there. AWS would also make the bucket private, so one with
+// an access control list is refused.
+func (c *call) answerRecreate(constraint string) error {
+	b, err := c.resolveBucket(c.bucketName)
+	if err != nil {
+		return err
+	}
+	isLegacy := cmp.Or(constraint, c.auth.Region, c.server.region) == legacyRegion
+	isFromGarage := slices.ContainsFunc(b.Aliases, func(a catalog.Alias) bool { return catalog.IsHexID(a.Name) })
+	rules := access.NewRules(&c.server.documents, b)
+	isShared := rules.ListsCount() && b.Config[access.ACLDocument] != nil
+	if !isLegacy && !isFromGarage || isShared || c.who.Narrowed && c.who.Rights(b) == 0 {
+		return store.ErrBucketOwned
+	}
+	c.set("Location", "/"+c.bucketName)
 	return c.empty(http.StatusOK)
 }
 
@@ -101,7 +154,7 @@ func deleteBucket(c *call) (err error) {
 func getBucketLocation(c *call) error {
 	d := bareDocument()
 	region := c.server.regionOf(c.bucket)
-	if region == "us-east-1" { // S3: "Buckets in Region us-east-1 have a LocationConstraint of null"
+	if region == legacyRegion { // S3: "Buckets in Region us-east-1 have a LocationConstraint of null"
 		region = ""
 	}
 	d.b = append(d.b, `<LocationConstraint xmlns="`+xmlNamespace+`">`...)

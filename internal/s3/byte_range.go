@@ -15,6 +15,7 @@ func invalidRange(header string, size int64) *Error {
 }
 
 // partSpan is the span of one part of an object, and that part. An object that was put in one piece is its own part 1.
+// Parts count from 1 without gaps, whatever numbers they were uploaded with: clients read them from 1 to PartsCount.
 func partSpan(v *object.Version, parts []object.PartRef, number int) (content.Span, *object.PartRef, error) {
 	if len(parts) == 0 {
 		if number != 1 {
@@ -22,12 +23,11 @@ func partSpan(v *object.Version, parts []object.PartRef, number int) (content.Sp
 		}
 		return content.Span{Length: v.Size, Partial: v.Size > 0}, nil, nil
 	}
-	for i := range parts {
-		if p := &parts[i]; p.Number == number {
-			return content.Span{Offset: p.Offset, Length: p.Size, Partial: p.Size > 0}, p, nil
-		}
+	if number > len(parts) {
+		return content.Span{}, nil, invalidPartNumber(number, len(parts))
 	}
-	return content.Span{}, nil, invalidPartNumber(number, len(parts))
+	p := &parts[number-1]
+	return content.Span{Offset: p.Offset, Length: p.Size, Partial: p.Size > 0}, p, nil
 }
 
 func invalidPartNumber(number, parts int) *Error {

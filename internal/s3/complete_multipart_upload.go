@@ -136,7 +136,8 @@ type uploadChecksum struct {
 	unlocked  bool         // the request brings the client's key that the content is under
 }
 
-// uploadChecksum is that of an upload, zero for one that is not in progress.
+// uploadChecksum is that of an upload, zero for one that is not in progress. An upload under a client's key (SSE-C)
+// is refused without that key.
 func (c *call) uploadChecksum(u *object.Upload) (sum uploadChecksum, err error) {
 	if u.ID == (id.Upload{}) {
 		return uploadChecksum{}, nil
@@ -146,10 +147,15 @@ func (c *call) uploadChecksum(u *object.Upload) (sum uploadChecksum, err error) 
 		sum.algorithm, sum.kind = checksum.CRC64NVME, checksum.FullObject
 	}
 	customer, err := c.customerKey(customerPrefix)
-	if customer != nil {
-		err, sum.unlocked = partFailed(c.store.CheckUploadKey(u, c.opener(customer))), true
+	if err != nil {
+		return sum, err
 	}
-	return sum, err
+	sum.unlocked = customer != nil
+	mode, _ := seal.Envelope(u.Meta.Envelope).Mode() // the store refuses an envelope that cannot be read
+	if customer == nil && mode != seal.ByCustomer {
+		return sum, nil
+	}
+	return sum, partFailed(c.store.CheckUploadKey(u, c.opener(customer)))
 }
 
 // completeParts takes over the client's list. A checksum of another algorithm than the upload's was verified when the

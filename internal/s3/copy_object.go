@@ -103,8 +103,8 @@ func (c *call) readSource(b *catalog.Bucket, source copySource) (*store.Object, 
 	}
 	needsObject := q.rules.NeedsObject(q.action) || c.who.Policies.NeedsTags(q.action)
 	if !needsObject {
-		if err := c.ask(q); err != nil {
-			return nil, err
+		if denied := c.ask(q); denied != nil {
+			return nil, c.refuseSource(b, source, denied)
 		}
 	}
 	o, err := c.store.Head(c.ctx, b, source.key, source.version)
@@ -115,7 +115,7 @@ func (c *call) readSource(b *catalog.Bucket, source copySource) (*store.Object, 
 	if needsObject {
 		if denied := c.ask(q); denied != nil {
 			o.Close()
-			return nil, denied
+			return nil, c.refuseSource(b, source, denied)
 		}
 	}
 	if err != nil {
@@ -126,6 +126,19 @@ func (c *call) readSource(b *catalog.Bucket, source copySource) (*store.Object, 
 		return nil, noSource(source, err)
 	}
 	return o, nil
+}
+
+// refuseSource turns the refusal to read a source into NoSuchKey where the caller may learn that it is missing.
+func (c *call) refuseSource(b *catalog.Bucket, source copySource, denied error) error {
+	if source.version != nil || !c.mayLearnMissing(b, source.key, denied) {
+		return denied
+	}
+	o, err := c.store.Head(c.ctx, b, source.key, nil)
+	defer o.Close()
+	if errors.Is(err, store.ErrNoObject) {
+		return noSource(source, err)
+	}
+	return denied
 }
 
 func noSource(source copySource, err error) error {

@@ -396,9 +396,10 @@ func TestChecksumsUnderAClientsKeyTakeThatKey(t *testing.T) {
 			if got := w.do(query{method: "POST", path: path, body: complete, header: wrong}); got.status != 400 {
 				t.Errorf("completed with another key: %d %s", got.status, got.body)
 			}
-			if got := w.must(query{method: "POST", path: path, body: complete}); strings.Contains(got.body, "<Checksum") {
-				t.Errorf("completed without the key: %s", got.body)
+			if got := w.do(query{method: "POST", path: path, body: complete}); got.code() != "InvalidRequest" {
+				t.Errorf("completed without the key: %d %s", got.status, got.body)
 			}
+			w.must(query{method: "POST", path: path, body: complete, header: key})
 		})
 	}
 }

@@ -114,7 +114,8 @@ func (c *call) partsWindow() (most, after int, err error) {
 func (d *document) objectParts(parts []object.PartRef, after, most int) {
 	var shown []object.PartRef
 	truncated := false
-	for _, p := range parts {
+	for i, p := range parts {
+		p.Number = i + 1 // as partSpan counts
 		if p.Number <= after {
 			continue
 		}

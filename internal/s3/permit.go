@@ -38,7 +38,28 @@ func (c *call) permit() error {
 		return nil // the handler asks, when it has read for what
 	}
 	c.readForPolicy()
-	return c.permitAll(action, c.route.also)
+	err := c.permitAll(action, c.route.also)
+	switch {
+	case c.route.makesBucket:
+		return c.permitRecreate(err)
+	case (action == access.GetObject || action == access.GetObjectAttributes) && c.mayLearnMissing(c.bucket, c.object, err):
+		// The answer is given here: the handler would serve an object that was written in between.
+		o, lookup := c.store.Head(c.ctx, c.bucket, c.object, nil)
+		defer o.Close()
+		if errors.Is(lookup, store.ErrNoObject) {
+			return c.noObject(o, nil, lookup)
+		}
+	}
+	return err
+}
+
+// errExplicitDeny is the cause of an AccessDenied that a policy's Deny decided.
+var errExplicitDeny = errors.New(access.ReasonDenied)
+
+// mayLearnMissing reports whether a refused read is to be answered with 404 if the key does not exist: the caller may
+// list it, and no policy denies the read (S3: GetObject, "Permissions").
+func (c *call) mayLearnMissing(b *catalog.Bucket, key string, refusal error) bool {
+	return errors.Is(refusal, &Error{Code: AccessDenied}) && !errors.Is(refusal, errExplicitDeny) && !c.concealed(b, key)
 }
 
 // resolveBucket finds a bucket by a name that the client sent, which may be an alias.
@@ -79,7 +100,7 @@ func (c *call) permitAll(action access.Action, more []also) error {
 
 // permitNew asks for a permission on the object that the request is about to write, whatever is there now.
 func (c *call) permitNew(action access.Action) error {
-	q := &question{action: action, bucket: c.bucket, rules: c.rules, key: c.object}
+	q := &question{action: action, bucket: c.bucket, rules: c.rules, key: c.object, isFormUpload: c.form}
 	if c.rules != nil && c.rules.ListsCount() {
 		q.held = &access.Object{Owner: c.newOwner(c.r.Header.Get(cannedHeader))}
 	}
@@ -219,13 +240,14 @@ func (c *call) allowed(action access.Action, b *catalog.Bucket, key string) erro
 
 // question is one permission that is asked for.
 type question struct {
-	action access.Action
-	bucket *catalog.Bucket
-	rules  *access.Rules
-	key    string
-	held   *access.Object    // the object that is there, when the decision takes it
-	tags   []object.Tag      // of that object
-	upload *access.Initiator // of the upload that it is about, when that decides
+	action       access.Action
+	bucket       *catalog.Bucket
+	rules        *access.Rules
+	key          string
+	held         *access.Object    // the object that is there, when the decision takes it
+	tags         []object.Tag      // of that object
+	upload       *access.Initiator // of the upload that it is about, when that decides
+	isFormUpload bool              // the object is the one that the request's form uploads
 	// prefix is what s3:prefix is, when it is not the request's own parameter.
 	prefix *string
 	// version is the version id that is asked for, when it is not the request's own parameter.
@@ -234,15 +256,16 @@ type question struct {
 
 func (c *call) ask(q *question) error {
 	r := access.Request{
-		Who:     c.who,
-		Bucket:  q.bucket,
-		Action:  q.action,
-		Object:  q.key,
-		Now:     c.server.now(),
-		Rules:   q.rules,
-		Held:    q.held,
-		Upload:  q.upload,
-		Context: &requestFacts{c, q},
+		Who:        c.who,
+		Bucket:     q.bucket,
+		Action:     q.action,
+		Object:     q.key,
+		Now:        c.server.now(),
+		Rules:      q.rules,
+		Held:       q.held,
+		Upload:     q.upload,
+		FormUpload: q.isFormUpload,
+		Context:    &requestFacts{c, q},
 	}
 	if c.route.makesBucket {
 		r.NewBucket = c.bucketName
@@ -251,6 +274,8 @@ func (c *call) ask(q *question) error {
 	switch {
 	case d.Allowed:
 		return nil
+	case d.Reason == access.ReasonDenied:
+		return fail(AccessDenied).because(errExplicitDeny)
 	case d.Reason == access.ReasonAccountOnly:
 		return fail(MethodNotAllowed).because(errors.New(d.Reason))
 	default:

@@ -31,8 +31,17 @@ func TestCreateBucket(t *testing.T) {
 			w.ok(err)
 			w.same("Location", aws.ToString(out.Location), "/"+name)
 		},
-		"one's own bucket again is BucketAlreadyOwnedByYou": func(w *world) {
+		"one's own bucket again succeeds in us-east-1": func(w *world) {
 			_, err := w.CreateBucket(w.ctx, &s3.CreateBucketInput{Bucket: w.bucket()})
+			w.same("error", err, nil)
+		},
+		"one's own bucket again is BucketAlreadyOwnedByYou in another region": func(w *world) {
+			_, err := w.CreateBucket(w.ctx, &s3.CreateBucketInput{
+				Bucket: w.bucket(),
+				CreateBucketConfiguration: &types.CreateBucketConfiguration{
+					LocationConstraint: types.BucketLocationConstraintEuCentral1,
+				},
+			})
 			w.fails(err, 409, "BucketAlreadyOwnedByYou")
 		},
 		"a bucket of another account is BucketAlreadyExists": func(w *world) {

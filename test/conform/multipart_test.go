@@ -162,6 +162,8 @@ func TestMultipartUpload(t *testing.T) {
 			u.parts[0], u.parts[1] = u.parts[1], u.parts[0]
 			u.complete()
 			w.same("is the content", w.get("a").body == fullPart()+"tail", true)
+			second := w.get("a", func(in *s3.GetObjectInput) { in.PartNumber = new(int32(2)) })
+			w.same("the second part", second.body, "tail")
 		},
 		"a part that is uploaded again counts once": func(w *world) {
 			u := w.begin("a")

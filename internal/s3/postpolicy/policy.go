@@ -62,10 +62,7 @@ func Parse(text string) (*Policy, error) {
 	if err != nil || len(text) > SizeMax {
 		return nil, &InvalidError{"Invalid Policy: Invalid Base64."}
 	}
-	var doc struct {
-		Expiration *string            `json:"expiration"`
-		Conditions *[]json.RawMessage `json:"conditions"`
-	}
+	var doc map[string]json.RawMessage // a struct would take the names in any letter case
 	d := json.NewDecoder(bytes.NewReader(raw))
 	if err := d.Decode(&doc); err != nil {
 		return nil, &InvalidError{"Invalid Policy: Invalid JSON."}
@@ -73,17 +70,22 @@ func Parse(text string) (*Policy, error) {
 	if _, err := d.Token(); err != io.EOF {
 		return nil, &InvalidError{"Invalid Policy: Invalid JSON."}
 	}
+	var expiration *string
+	var conditions []json.RawMessage
 	switch {
-	case doc.Expiration == nil:
+	case doc["expiration"] != nil && json.Unmarshal(doc["expiration"], &expiration) != nil,
+		doc["conditions"] != nil && json.Unmarshal(doc["conditions"], &conditions) != nil:
+		return nil, &InvalidError{"Invalid Policy: Invalid JSON."}
+	case expiration == nil:
 		return nil, &InvalidError{"Invalid Policy: Policy missing expiration."}
-	case doc.Conditions == nil:
+	case len(conditions) == 0:
 		return nil, &InvalidError{"Invalid Policy: Policy missing conditions."}
 	}
 	p := &Policy{SizeMax: math.MaxInt64}
-	if p.Expires, err = time.Parse(time.RFC3339, *doc.Expiration); err != nil {
-		return nil, &InvalidError{fmt.Sprintf("Invalid Policy: Invalid 'expiration' value: '%s'", *doc.Expiration)}
+	if p.Expires, err = time.Parse(time.RFC3339, *expiration); err != nil {
+		return nil, &InvalidError{fmt.Sprintf("Invalid Policy: Invalid 'expiration' value: '%s'", *expiration)}
 	}
-	for _, c := range *doc.Conditions {
+	for _, c := range conditions {
 		if err := p.add(c); err != nil {
 			return nil, err
 		}
@@ -96,6 +98,9 @@ func Parse(text string) (*Policy, error) {
 func (p *Policy) add(raw json.RawMessage) error {
 	var object map[string]string
 	if json.Unmarshal(raw, &object) == nil && object != nil {
+		if len(object) == 0 {
+			return &InvalidError{"Invalid Policy: Invalid Simple-Condition: it names no field."}
+		}
 		for field, value := range object {
 			p.conditions = append(p.conditions, condition{field: strings.ToLower(field), value: value})
 		}

@@ -23,7 +23,7 @@ func TestTextsThatAreNoPolicies(t *testing.T) {
 		"no expiration": {encode(`{"conditions": []}`), "missing expiration"},
 		"no conditions": {encode(`{"expiration": "2030-01-01T00:00:00Z"}`), "missing conditions"},
 		"a time that is none": {
-			encode(`{"expiration": "tomorrow", "conditions": []}`),
+			encode(`{"expiration": "tomorrow", "conditions": [{"bucket": "box"}]}`),
 			"Invalid 'expiration' value: 'tomorrow'",
 		},
 		"another kind of condition":  {with(`["ends-with", "$key", "a"]`), "unknown operation 'ends-with'"},
@@ -64,7 +64,7 @@ func TestFormsAgainstTheirPolicies(t *testing.T) {
 			`{"bucket": "box"}, ["starts-with", "$key", "user/"], {"acl": "private"}, ["eq", "$Content-Type", "text/plain"]`,
 			form("key", "user/a", "acl", "private", "content-type", "text/plain"), early, "",
 		},
-		"expired":        {``, form(), early.Add(time.Second), "Policy expired"},
+		"expired":        {`{"bucket": "box"}`, form(), early.Add(time.Second), "Policy expired"},
 		"another bucket": {`{"bucket": "crate"}`, form(), early, `["eq", "$bucket", "crate"]`},
 		"another beginning": {
 			`["starts-with", "$key", "user/"]`, form("key", "users/a"), early,
@@ -122,7 +122,7 @@ func TestFormsAgainstTheirPolicies(t *testing.T) {
 
 func TestSizesOfTheFile(t *testing.T) {
 	cases := map[string]struct{ least, most int64 }{
-		``:                                    {0, math.MaxInt64},
+		`{"bucket": "box"}`:                   {0, math.MaxInt64},
 		`["content-length-range", 1, 10]`:     {1, 10},
 		`["content-length-range", "1", "10"]`: {1, 10},
 		`["content-length-range", 1, 10], ["content-length-range", 5, 20]`: {5, 10},

@@ -52,8 +52,10 @@ type Request struct {
 	Action    Action
 	Bucket    *catalog.Bucket // what it is about; nil where the action names none
 	NewBucket string          // the name that a bucket is to have, for CreateBucket
-	Object    string          // key of the object, when the action is about one
-	Now       time.Time       // for the expiry of keys, and for conditions
+	// FormUpload: the action is about the object that a browser's form uploads, not about one that exists.
+	FormUpload bool
+	Object     string    // key of the object, when the action is about one
+	Now        time.Time // for the expiry of keys, and for conditions
 	// Rules are those of Bucket; nil: they are read from its documents.
 	Rules *Rules
 	// Held is the object that is there; nil when there is none, or when Rules.NeedsObject says that it does not matter.

@@ -97,6 +97,10 @@ func listAllows(r *Request, rules *Rules, own policy.Verdict) bool {
 	if p, ok := bucketPermission[r.Action]; ok {
 		return rules.ACL.Allows(who, p, rules.Block.IgnorePublicACLs)
 	}
+	if r.FormUpload && r.Action == PutObjectAcl && who.Anonymous {
+		// Upload forms nearly always name a canned list. Callers with an account may set it as the new object's owner.
+		return rules.ACL.Allows(who, bucketPermission[PutObject], rules.Block.IgnorePublicACLs)
+	}
 	p, ok := objectPermission[r.Action]
 	return ok && r.Held != nil && r.Held.ACL.Allows(who, p, rules.Block.IgnorePublicACLs)
 }
