@@ -44,7 +44,7 @@ func (s Service) tellers(named []Teller) (all []Teller, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		if p.Key == nil || p.State != people.Active {
+		if p.Key == nil || p.KeyInEscrow() || p.State != people.Active {
 			return nil, association.Refuse(phrase.New("vote.teller-keyless", p.Label()))
 		}
 		all = append(all, Teller{p.ID, nameOf(p), people.KeyPair{KEM: p.Key.KEM, Public: p.Key.Public}})

@@ -27,27 +27,57 @@ const queueMax = 32
 type Hasher struct {
 	turns chan struct{}
 	queue chan struct{} // of those who wait for a turn, or have it
+	// gathering is held while several turns are taken: two callers with some each would wait for each other.
+	gathering chan struct{}
 }
 
 // NewHasher makes one that takes at most so many bytes of memory, but always enough for one password.
 func NewHasher(bytes int64) *Hasher {
 	n := max(1, min(runtime.GOMAXPROCS(0), int(bytes/(memory<<10))))
-	return &Hasher{make(chan struct{}, n), make(chan struct{}, n*queueMax)}
+	return &Hasher{make(chan struct{}, n), make(chan struct{}, n*queueMax), make(chan struct{}, 1)}
 }
 
 // Key derives n bytes from a password and its salt. It is admission.ErrBusy when too many wait already.
 func (h *Hasher) Key(ctx context.Context, password string, salt []byte, n uint32) ([]byte, error) {
+	release, err := h.acquire(ctx, memory)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	return argon2.IDKey([]byte(password), salt, passes, memory, 1, n), nil
+}
+
+// acquire waits for as many turns as have so much memory: at least one, and at most all.
+func (h *Hasher) acquire(ctx context.Context, memoryKiB int) (release func(), err error) {
 	select {
 	case h.queue <- struct{}{}:
-		defer func() { <-h.queue }()
 	default:
 		return nil, admission.ErrBusy
 	}
-	select {
-	case h.turns <- struct{}{}:
-		defer func() { <-h.turns }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	taken := 0
+	release = func() {
+		for range taken {
+			<-h.turns
+		}
+		<-h.queue
 	}
-	return argon2.IDKey([]byte(password), salt, passes, memory, 1, n), nil
+	needed := min(max(1, (memoryKiB+memory-1)/memory), cap(h.turns))
+	if needed > 1 {
+		select {
+		case h.gathering <- struct{}{}:
+			defer func() { <-h.gathering }()
+		case <-ctx.Done():
+			release()
+			return nil, ctx.Err()
+		}
+	}
+	for ; taken < needed; taken++ {
+		select {
+		case h.turns <- struct{}{}:
+		case <-ctx.Done():
+			release()
+			return nil, ctx.Err()
+		}
+	}
+	return release, nil
 }

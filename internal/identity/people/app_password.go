@@ -103,6 +103,8 @@ type Program struct {
 	App string
 	// Private is her private key; nil when the password does not open it.
 	Private []byte
+
+	forOperator bool // see OpenPrivateKey
 }
 
 // LogInProgram checks the password that a program gives: an app password for the purpose, or, where she has no second
@@ -125,7 +127,10 @@ func (s *People) LogInProgram(ctx context.Context, a Attempt, purpose Purpose) (
 	if err != nil {
 		return nil, err
 	}
-	return &Program{Person: p, Private: p.open(byPassword, opens)}, nil
+	if p, opens, err = s.adoptPassword(ctx, p, a, opens); err != nil {
+		return nil, err
+	}
+	return &Program{Person: p, Private: p.openByPassword(opens)}, nil
 }
 
 // appPassword gives the id and the secret of the app password that a text is; "": it is none. p may be nil.
@@ -158,7 +163,11 @@ func (s *People) PersonOf(ctx context.Context, one *Program) (*Person, error) {
 		return nil, ErrRefused
 	case err != nil:
 		return nil, err
-	case now.State != Active:
+	case (one.forOperator || one.Person.KeyInEscrow()) && !now.hasKey(one.Person.Key):
+		return nil, ErrRefused // what it has opens nothing new
+	case one.forOperator && (now.KeyInEscrow() || now.allowsRecoveryKey()):
+		return now, nil
+	case one.forOperator || now.State != Active:
 		return nil, ErrRefused
 	case one.App == "" && (now.Epoch != one.Person.Epoch || now.TOTP != nil):
 		return nil, ErrRefused

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"grange/internal/identity/password"
 )
 
 // nameMax is the longest name, in characters: Unix systems take no longer ones.
@@ -36,6 +38,9 @@ const DirectoryReaders = "directory"
 
 // forGroups are names that no person can have, since rights hang on them.
 var forGroups = []string{Administrators, DirectoryReaders}
+
+// hasRights reports whether a name is that of a group whose members have rights over others.
+func hasRights(name string) bool { return slices.Contains(forGroups, name) }
 
 // normalName is a name as it is stored, from what somebody types.
 func normalName(name string) string { return strings.ToLower(strings.TrimSpace(name)) }
@@ -83,6 +88,9 @@ func checkPassword(text, name string) error {
 		return refuse(PasswordTooShort, "a password has at least %d characters: three or four words are good", PasswordMin)
 	case n > passwordMax || !utf8.ValidString(text):
 		return refuse(PasswordTooLong, "a password has at most %d characters", passwordMax)
+	}
+	if password.LooksLikeHash(text) {
+		return refuse(PasswordIsHash, `this is a password hash, not a password: "grange migrate" imports hashes`)
 	}
 	plain := strings.ToLower(text)
 	for _, beginning := range append(slices.Clone(known), name) {

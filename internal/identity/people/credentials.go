@@ -12,15 +12,18 @@ import (
 	"unicode/utf8"
 
 	"grange/internal/identity/password"
+	"grange/internal/lib/format"
 )
 
 // Password is what is kept of a password: enough to tell whether another one is the same, and not enough to open what
 // it opens.
 type Password struct {
-	Params  string    `json:"params"` // password.Params
+	Params  string    `json:"params"` // password.Params, or see importedHashParams
 	Salt    []byte    `json:"salt"`
 	Check   []byte    `json:"check"`
 	Changed time.Time `json:"changed"`
+	// Portable is a second hash of the same cost, for an export: other programs cannot compute Check. Needs format 5.
+	Portable string `json:"portable,omitempty"`
 }
 
 // Recovery is what is kept of a recovery code.
@@ -92,6 +95,9 @@ func (s *People) hash(ctx context.Context, text string) (*Password, []byte, erro
 	p := &Password{Params: password.Params, Salt: random(16)}
 	check, opens, err := s.derive(ctx, p, text)
 	p.Check = check
+	if err == nil && s.HasFormat(format.Five) {
+		p.Portable, err = s.o.Passwords.PortableHash(ctx, text)
+	}
 	return p, opens, err
 }
 
@@ -113,7 +119,7 @@ var stranger = &Password{Params: password.Params, Salt: []byte("nobody's passwor
 // opensWith tells whether the password is a person's, and gives what opens her private key.
 func (s *People) opensWith(ctx context.Context, p *Person, text string) (opens []byte, ok bool, err error) {
 	own := stranger
-	if p != nil && p.Password != nil {
+	if p != nil && p.Password != nil && !p.Password.isImported() {
 		own = p.Password
 	}
 	if utf8.RuneCountInString(text) > passwordMax {
@@ -122,6 +128,10 @@ func (s *People) opensWith(ctx context.Context, p *Person, text string) (opens [
 	check, opens, err := s.derive(ctx, own, text)
 	if err != nil {
 		return nil, false, err
+	}
+	if p != nil && p.Password.isImported() { // a fast hash has now taken as long as any
+		ok, err := s.checkImportedPassword(ctx, p, text)
+		return nil, ok, err
 	}
 	return opens, own != stranger && subtle.ConstantTimeCompare(check, own.Check) == 1, nil
 }

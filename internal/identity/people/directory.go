@@ -116,6 +116,7 @@ func readListed(v catalog.View, name string) (one decoded, err error) {
 		one.person = &Person{
 			ID: p.ID, Number: p.Number, Name: p.Name, Title: p.Title, Email: p.Email, Language: p.Language, Created: p.Created,
 			State: p.State, Groups: p.Groups, Account: p.Account, EmailVouched: p.EmailIsHers(),
+			Import: p.Import,
 		}
 	}
 	return one, err

@@ -23,5 +23,10 @@
 // Each person has a key pair. What is sealed to the public half can be read by her alone, while she is logged in: the
 // private half is stored only in boxes ([Seal]) that her password opens, or an app password, a passkey, her recovery
 // code, or the recovery key of the association, if that has one. A session has a box too, which the browser's cookie
-// opens.
+// opens. Until her first login the cluster holds a key for her in escrow: see escrow.go.
+//
+// # Imports
+//
+// People and groups from another directory keep what connected programs know them by ([OldIdentity]), and their
+// passwords: a foreign hash, or a bind to the old directory, is replaced at the first login.
 package people

@@ -21,6 +21,8 @@ type NewGroup struct {
 	Description string
 	// Account: the group owns things of its own.
 	Account bool
+
+	number uint32 // 0: the next one
 }
 
 // CreateGroup makes a group without members.
@@ -49,9 +51,12 @@ func (e *edit) createGroup(groupID string, n NewGroup) (*Group, error) {
 			return nil, err
 		}
 	}
-	var err error
-	if g.Number, err = e.next(); err != nil {
-		return nil, err
+	g.Number = n.number
+	if g.Number == 0 {
+		var err error
+		if g.Number, err = e.next(); err != nil {
+			return nil, err
+		}
 	}
 	e.saveGroup(g)
 	e.note(audit.Entry{Action: audit.GroupCreated, Group: g.ID, Name: g.Name})

@@ -230,6 +230,12 @@ func (s *People) Revoke(ctx context.Context, by Actor, invitationID string) erro
 func (s *People) RecoveryLink(
 	ctx context.Context, by Actor, personID string, associationKey []byte,
 ) (made *Invitation, code string, err error) {
+	return s.recoveryLink(ctx, by, personID, associationKey, linkLasts)
+}
+
+func (s *People) recoveryLink(
+	ctx context.Context, by Actor, personID string, associationKey []byte, lifetime time.Duration,
+) (made *Invitation, code string, err error) {
 	code = newRecoveryCode()
 	err = s.change(ctx, by, func(e *edit) error {
 		p, err := loadPerson(e.View, personID)
@@ -247,7 +253,7 @@ func (s *People) RecoveryLink(
 			oldest := open[len(open)-1]
 			e.write(invitationSetting.Change(oldest.key, nil, oldest.revision))
 		}
-		made = &Invitation{ID: newID(), Created: e.now, Ends: e.now.Add(linkLasts), By: by, Person: p.ID}
+		made = &Invitation{ID: newID(), Created: e.now, Ends: e.now.Add(lifetime), By: by, Person: p.ID}
 		if p.Password != nil && p.Password.Changed.After(e.now) { // by a clock that was ahead: see hasLapsed
 			made.Created = p.Password.Changed
 		}

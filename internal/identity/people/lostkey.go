@@ -26,10 +26,16 @@ const (
 
 // loseKey keeps the key pair of a person who gets another one.
 func (p *Person) loseKey() {
-	if p.Key != nil {
-		p.LostKeys = append(slices.Clone(p.LostKeys), LostKey{KeyPair: *p.Key, Password: p.Password})
-		p.LostKeys = p.LostKeys[max(0, len(p.LostKeys)-lostKeysMax):]
+	if p.Key == nil {
+		return
 	}
+	lost := LostKey{KeyPair: *p.Key, Password: p.Password}
+	if p.KeyInEscrow() { // see passEscrowedKey
+		lost.Seals = nil
+		lost.Password = nil
+	}
+	p.LostKeys = append(slices.Clone(p.LostKeys), lost)
+	p.LostKeys = p.LostKeys[max(0, len(p.LostKeys)-lostKeysMax):]
 }
 
 // IsClosed tells whether something that was sealed to the person cannot be read in any session of hers.

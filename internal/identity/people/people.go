@@ -12,6 +12,7 @@ import (
 	"grange/internal/identity/audit"
 	"grange/internal/identity/password"
 	"grange/internal/lib/id"
+	"grange/internal/lib/lru"
 	"grange/internal/store"
 	"grange/internal/store/db"
 )
@@ -41,12 +42,17 @@ type People struct {
 	sources   grantSources
 	outage    *outageLogins
 	auditLog  *audit.Log
+
+	keyUses           lru.Cache[keyUse, time.Time] // when each was last written to the audit log
+	oldDirectoryBinds chan struct{}                // one element for each that is under way
 }
 
 // New needs all options.
 func New(o Options) *People {
 	s := &People{o: o, throttle: newLoginThrottle(o.Now), changing: make(chan struct{}, 1)}
 	s.auditLog = audit.NewLog(audit.Options{Store: o.Store, Catalog: o.Catalog, Bucket: Bucket, Now: o.Now})
+	s.keyUses.MaxCost = maxKeyUses
+	s.oldDirectoryBinds = make(chan struct{}, maxOldDirectoryBinds)
 	s.outage = newOutageLogins(o.Now())
 	s.sources.byService = map[string]GrantSource{
 		"login": s.credentialGrants, "access key": s.accessKeyGrants, "invitation": s.invitationGrants,
@@ -75,11 +81,13 @@ type NewPerson struct {
 	// RecoveryKey is her own answer to the association's recovery key; nil: she was not asked.
 	RecoveryKey *RecoveryKeyAnswer
 
-	vouched     bool // she has not said all this herself
-	unconfirmed bool // see Person.Unconfirmed
+	vouched     bool   // she has not said all this herself
+	unconfirmed bool   // see Person.Unconfirmed
+	number      uint32 // 0: the next one
 }
 
-// Create makes a person. With a password she has a key pair, and the recovery code is given back, which is shown once.
+// Create makes a person. With a password the recovery code is given back, which is shown once. Without one her key is
+// held in escrow.
 func (s *People) Create(ctx context.Context, by Actor, n NewPerson) (p *Person, recoveryCode string, err error) {
 	personID := newID()
 	n.vouched = true
@@ -111,6 +119,9 @@ func (e *edit) create(personID string, n NewPerson, c *credentials) (*Person, er
 		Unconfirmed: n.unconfirmed,
 	}
 	c.give(p, e)
+	if err := e.escrowNewKey(p); err != nil {
+		return nil, err
+	}
 	if n.RecoveryKey != nil {
 		if err := e.answerRecoveryKey(p, c.private, *n.RecoveryKey); err != nil {
 			return nil, err
@@ -126,9 +137,12 @@ func (e *edit) create(personID string, n NewPerson, c *credentials) (*Person, er
 	} else if n.BytesMax > 0 {
 		e.batch.UpdateAccount(p.Account, catalog.AccountUpdate{BytesMax: &n.BytesMax})
 	}
-	var err error
-	if p.Number, err = e.next(); err != nil {
-		return nil, err
+	p.Number = n.number
+	if p.Number == 0 {
+		var err error
+		if p.Number, err = e.next(); err != nil {
+			return nil, err
+		}
 	}
 	for _, g := range slices.Compact(slices.Sorted(slices.Values(n.Groups))) {
 		if err := e.join(p, g, false); err != nil {
@@ -239,6 +253,9 @@ func (s *People) Update(ctx context.Context, by Actor, personID string, u Person
 			}
 			e.note(audit.Entry{Action: audit.PersonRenamed, Person: p.ID, Name: *u.Name, Detail: p.Name})
 			p.Name = *u.Name
+			if p.Import != nil { // connected programs are told the new name
+				p.Import.Identity.Name = ""
+			}
 		}
 		setIf(&p.Title, u.Title)
 		if u.Email != nil && (*u.Email != p.Email || by.Person != p.ID) {

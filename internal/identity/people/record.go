@@ -91,10 +91,8 @@ func groupByName(v catalog.View, name string) (*Group, error) {
 }
 
 func ownerOf(v catalog.View, name string) (*owner, error) {
-	if checkName(name) != nil {
-		return nil, ErrNotFound
-	}
-	o, _, err := load(v, nameSetting, name)
+	setting, key := nameKey(name)
+	o, _, err := load(v, setting, key)
 	return o, err
 }
 
@@ -138,7 +136,7 @@ func (e *edit) claim(name string, o owner) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	if o.Person != "" && slices.Contains(forGroups, name) {
+	if o.Person != "" && hasRights(name) {
 		return refuse(NameTaken, "the name %s is for a group", name)
 	}
 	switch there, err := ownerOf(e.View, name); {
@@ -168,18 +166,30 @@ const firstNumber = 70_000
 
 // next draws a number that nobody had.
 func (e *edit) next() (uint32, error) {
+	if err := e.reserveNumbers(0); err != nil {
+		return 0, err
+	}
+	e.numbers.Last++
+	e.write(numbersSetting.Change("", e.numbers, e.numbersRevision))
+	return e.numbers.Last, nil
+}
+
+// reserveNumbers has next give only numbers above highest.
+func (e *edit) reserveNumbers(highest uint32) error {
 	if e.numbers == nil {
 		n, revision, err := load(e.View, numbersSetting, "")
 		if errors.Is(err, ErrNotFound) {
 			n = &numbers{Last: firstNumber}
 		} else if err != nil {
-			return 0, err
+			return err
 		}
 		e.numbers, e.numbersRevision = n, revision
 	}
-	e.numbers.Last++
-	e.write(numbersSetting.Change("", e.numbers, e.numbersRevision))
-	return e.numbers.Last, nil
+	if highest > e.numbers.Last {
+		e.numbers.Last = highest
+		e.write(numbersSetting.Change("", e.numbers, e.numbersRevision))
+	}
+	return nil
 }
 
 // change reads, lets f decide and note what to write, and writes it, with its entries in the journal. f may be called

@@ -31,7 +31,7 @@ func (s *People) LogIn(ctx context.Context, a Attempt) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	private := p.open(byPassword, opens)
+	private := p.openByPassword(opens)
 	if p.TOTP == nil {
 		return s.begin(ctx, p, private, a.Agent, false, ByPassword)
 	}
@@ -43,9 +43,13 @@ func (s *People) LogIn(ctx context.Context, a Attempt) (*Session, error) {
 }
 
 func (s *People) checkPassword(ctx context.Context, a Attempt) (p *Person, opens []byte, err error) {
-	return s.check(ctx, a, guess{secret: a.Password}, func(p *Person) ([]byte, bool, error) {
+	p, opens, err = s.check(ctx, a, guess{secret: a.Password}, func(p *Person) ([]byte, bool, error) {
 		return s.opensWith(ctx, p, a.Password)
 	})
+	if err != nil {
+		return nil, nil, err
+	}
+	return s.adoptPassword(ctx, p, a, opens)
 }
 
 // secretCheck tells whether a secret is that of a person, who may be nil, and gives what opens her private key.
@@ -211,8 +215,10 @@ func (s *People) renew(ctx context.Context, by Actor, p *Person, r renewal) (*Se
 		}
 		// Her consent was about the key pair that she had. A new pair needs a new answer.
 		var consented []Seal
+		var escrowed []byte
 		switch {
 		case r.private == nil:
+			escrowed = now.escrowedKey()
 			now.RecoveryKeyAnswered = ""
 			now.loseKey()
 		case now.Key == nil || !slices.Equal(now.Key.Public, p.Key.Public):
@@ -234,7 +240,7 @@ func (s *People) renew(ctx context.Context, by Actor, p *Person, r renewal) (*Se
 		c.key = &key
 		e.note(audit.Entry{Action: audit.CredentialsReset, Person: now.ID, Name: now.Name, Detail: string(r.by)})
 		c.give(now, e)
-		return nil
+		return e.passEscrowedKey(now, escrowed)
 	})
 	if err != nil {
 		return nil, "", err
@@ -260,8 +266,8 @@ func (s *People) ChangePassword(ctx context.Context, one *Session, a Attempt, ne
 	}
 	old := p.Password
 	p, err = s.changePerson(ctx, actor(p, a), p.ID, func(e *edit, now *Person) error {
-		if now.Password == nil || !slices.Equal(now.Password.Check, old.Check) {
-			return ErrRefused // it was changed meanwhile
+		if now.Password == nil || old.isImported() || !slices.Equal(now.Password.Check, old.Check) {
+			return ErrRefused // it was changed meanwhile, or checked without a majority
 		}
 		own := *fresh
 		own.Changed = e.now

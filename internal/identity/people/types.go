@@ -37,6 +37,7 @@ const (
 	PasswordTooShort  Code = "PasswordTooShort"
 	PasswordTooLong   Code = "PasswordTooLong"
 	PasswordTooKnown  Code = "PasswordTooKnown"
+	PasswordIsHash    Code = "PasswordIsHash"
 	CodeWrong         Code = "CodeWrong"
 	InvitationUnknown Code = "InvitationUnknown"
 	InvitationUsed    Code = "InvitationUsed"
@@ -116,7 +117,7 @@ const (
 type Person struct {
 	// ID never changes and is never another's. Other programs know her by it.
 	ID string `json:"id"`
-	// Number is that of the person as a user of a Unix system; no group has it.
+	// Number is that of the person as a user of a Unix system. No group has it, unless both were imported.
 	Number uint32 `json:"number"`
 	// Name is what she logs in with: in lower case, never another's. It may change, and the old one stays hers.
 	Name string `json:"name"`
@@ -143,7 +144,7 @@ type Person struct {
 	Passkeys     []Passkey     `json:"passkeys,omitempty"`
 	Recovery     *Recovery     `json:"recovery,omitempty"`
 	AppPasswords []AppPassword `json:"app_passwords,omitempty"`
-	Key          *KeyPair      `json:"key,omitempty"` // nil until she first logs in
+	Key          *KeyPair      `json:"key,omitempty"` // before format 5: nil until she first logs in
 	// Reset is nil unless links for a new password may go by mail.
 	Reset *Reset `json:"reset,omitempty"`
 	// LostKeys are earlier key pairs, which she had nothing to open with when she got new credentials.
@@ -155,6 +156,8 @@ type Person struct {
 	// Unconfirmed says that she counts against the invitations of InvitedBy, and cannot invite others, until an
 	// administrator confirms her. Needs format 5.
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
+	// Import is nil unless she came from another directory. Needs format 5.
+	Import *ImportRecord `json:"import,omitempty"`
 	// DeviceKey makes the marks by which browsers are known where she has logged in before.
 	DeviceKey []byte `json:"device_key"`
 
@@ -200,6 +203,8 @@ type Group struct {
 	Managers []string `json:"managers,omitempty"`
 	// Members counts them.
 	Members int `json:"members"`
+	// Import is nil unless the group came from another directory. Needs format 5.
+	Import *ImportRecord `json:"import,omitempty"`
 
 	revision uint64
 }
