@@ -30,7 +30,7 @@ func (w *world) withWebmail() *mtatest.World {
 	post.Address("bob@example.org", mta.Owner{Person: w.bob.ID})
 	w.options.Mail = &Mail{
 		Mailboxes: post.Mailboxes, MTA: post.MTA, Spool: post.Spool, MessageBytes: 1 << 20,
-		Importer: migrate.New(migrate.Options{Spool: post.Spool, Now: w.now}),
+		Importer: migrate.New(migrate.Options{Spool: post.Spool, MessageBytes: 1 << 20, Now: w.now}),
 	}
 	w.restart()
 	return post
@@ -99,6 +99,26 @@ func TestAnAnswerThatCameMeanwhileIsNotDeletedWithItsConversation(t *testing.T) 
 	bob.want("delete", bob.post("/mail", "m", "1.2", "below", "3", "act", "trash"), 200, "/mail", "late")
 	if got := post.Texts(box, "Trash"); len(got) != 2 {
 		t.Errorf("in the trash: %q", got)
+	}
+}
+
+func TestAnImportNamesTheFilesThatItLeftOut(t *testing.T) {
+	w := newWorld(t)
+	w.withWebmail()
+	var body bytes.Buffer
+	form := multipart.NewWriter(&body)
+	for name, content := range map[string]string{"a.eml": "Subject: x\n", "<b>.pst": "!BDN", "Inbox.msf": "//", "": ""} {
+		part, err := form.CreateFormFile("file", name)
+		w.must(err)
+		io.WriteString(part, content)
+	}
+	w.must(form.Close())
+	page := w.browser().logIn("bob").exchange(http.MethodPost, "/mail/move?do=files", form.FormDataContentType(),
+		body.String())
+	for _, want := range []string{"here now: 1.", "left out: 1.", "&lt;b&gt;.pst", "own format", "Not needed: 1"} {
+		if !strings.Contains(page.text, want) {
+			t.Errorf("the page lacks %q: %s", want, page.text)
+		}
 	}
 }
 

@@ -17,11 +17,16 @@ func showMailMove(c *request, d *desk) error {
 	if err != nil {
 		return err
 	}
+	report, err := migrate.LastReport(c.Ctx, d.Mailbox)
+	if err != nil {
+		return err
+	}
 	return c.Show("mail-move", struct {
 		*desk
 		Progress *migrate.Progress
+		Report   *migrate.FileReport
 		Imported migrate.Counts
-	}{d, p, migrate.Counts{Done: c.OffsetParam("done"), Skipped: c.OffsetParam("skipped")}})
+	}{d, p, report, migrate.Counts{Done: c.OffsetParam("done"), Skipped: c.OffsetParam("skipped")}})
 }
 
 // fetchMail slows down wrong tries: else a member could guess passwords of others from our address.
@@ -48,9 +53,9 @@ func stopFetching(c *request, d *desk) error {
 }
 
 func importMail(c *request, d *desk) error {
-	var n migrate.Counts
+	var report migrate.FileReport
 	err := c.ReceiveParts(func(form *multipart.Reader) (err error) {
-		n, err = c.app.Mail.Importer.Files(c.Ctx, d.Mailbox, func() (migrate.File, error) {
+		report, err = c.app.Mail.Importer.Files(c.Ctx, d.Mailbox, func() (migrate.File, error) {
 			part, err := form.NextPart()
 			if err != nil {
 				if err != io.EOF { // one that is wrapped says that the form broke off
@@ -63,11 +68,11 @@ func importMail(c *request, d *desk) error {
 		})
 		return err
 	})
-	next := d.URL("/move", "done", n.Done, "skipped", n.Skipped)
+	next := d.URL("/move", "done", report.Done, "skipped", report.Skipped.Count)
 	switch {
 	case err != nil:
 		return err
-	case n == migrate.Counts{}:
+	case report.IsEmpty():
 		return shell.FormError("mail.move.nothing")
 	case c.WantsJSON():
 		return c.SendJSON(next, nil)

@@ -1,40 +1,21 @@
 package migrate
 
 import (
-	"archive/tar"
-	"archive/zip"
 	"bufio"
 	"bytes"
 	"cmp"
-	"compress/gzip"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"path"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
-	"grange/internal/lib/phrase"
-	"grange/internal/lib/spool"
 	"grange/internal/mail/mailbox"
 	"grange/internal/mail/message"
-)
-
-const (
-	// ZIPBytesMax is the size of the largest ZIP archive, which has to be here as a whole before it can be read.
-	ZIPBytesMax = 400 << 20
-	// zipDirectoryMax bounds the list of its files, which is kept in memory.
-	zipDirectoryMax = 2 << 20
-)
-
-var (
-	// ErrZIPTooLarge reports a ZIP archive that has to be unpacked first.
-	ErrZIPTooLarge = phrase.NewError(phrase.Invalid, "mail.move.unpack", "migrate: the ZIP archive is too large")
-	// ErrDamaged reports an archive that cannot be read to its end.
-	ErrDamaged = phrase.NewError(phrase.Invalid, "mail.move.damaged", "migrate: the archive is damaged")
 )
 
 // File is one that may hold mail.
@@ -47,212 +28,206 @@ type File struct {
 // fileImport is an import from files.
 type fileImport struct {
 	*writer
-	keywordsDir string // the Maildir whose keywords were read last
-	keywords    [26]string
+	report     FileReport
+	keywords   map[string]*maildirKeywords // by the folder's directory
+	mboxBuffer *bufio.Reader
+
+	uploadedBytes, unpackedBytes int64
 }
 
-// Files imports mbox files, the files of Maildirs, single messages (.eml), and archives of such (tar, gzip, ZIP). Other
-// files are passed over. next gives one after the other, and then io.EOF. It is admission.ErrBusy when too many run.
-func (i *Importer) Files(ctx context.Context, m *mailbox.Mailbox, next func() (File, error)) (Counts, error) {
+// Files imports mbox files, the files of Maildirs, single messages (.eml, .emlx), and tar or ZIP archives of such. Each
+// may be compressed. next gives one file after the other, and then io.EOF. The report names everything that was left
+// out; it is also kept for LastReport. The error is admission.ErrBusy when too many imports run.
+func (i *Importer) Files(ctx context.Context, m *mailbox.Mailbox, next func() (File, error)) (FileReport, error) {
 	ctx, w, err := i.begin(ctx, m)
 	if err != nil {
-		return Counts{}, err
+		return FileReport{}, err
 	}
 	defer w.end()
-	for in := (&fileImport{writer: w}); ; {
+	in := &fileImport{writer: w, keywords: make(map[string]*maildirKeywords)}
+	err = in.importAll(ctx, next)
+	in.report.Done = w.Done
+	in.report.At = i.o.Now()
+	if err != nil || in.report.IsEmpty() {
+		return in.report, err
+	}
+	return in.report, in.report.save(ctx, m)
+}
+
+func (in *fileImport) importAll(ctx context.Context, next func() (File, error)) error {
+	for {
 		f, err := next()
 		if err == io.EOF { //nolint:errorlint // one that is wrapped says that something broke off
-			err = w.flush(ctx)
-			return w.Counts, err
-		}
-		if err == nil {
-			err = in.unpack(ctx, f)
+			return in.flush(ctx)
 		}
 		if err != nil {
-			return w.Counts, err
+			return err
+		}
+		if err := in.importUpload(ctx, f); err != nil {
+			return err
 		}
 	}
+}
+
+// peek returns up to n bytes without consuming them. All our sources repeat an error at the next read.
+func peek(r *bufio.Reader, n int) []byte {
+	front, _ := r.Peek(n)
+	return front
 }
 
 func hasAt(r *bufio.Reader, offset int, text string) bool {
-	front, _ := r.Peek(offset + len(text)) // an error comes again with the reading
+	front := peek(r, offset+len(text))
 	return len(front) > offset && string(front[offset:]) == text
 }
 
-// unpacked is what comes out of an archive. That can be a thousand times as much as went in: it ends with the import.
-type unpacked struct {
-	io.Reader
-	ended func() error
+func skipPrefix(r *bufio.Reader, prefix string) bool {
+	if !hasAt(r, 0, prefix) {
+		return false
+	}
+	_, _ = r.Discard(len(prefix)) // they are buffered
+	return true
 }
 
-// Read implements io.Reader.
-func (u unpacked) Read(p []byte) (int, error) {
-	n, err := u.Reader.Read(p)
-	if err != nil && !errors.Is(err, io.EOF) {
-		err = errors.Join(ErrDamaged, err)
-	}
-	return n, cmp.Or(u.ended(), err)
-}
-
-// unpack opens no archive within an archive.
-func (in *fileImport) unpack(ctx context.Context, f File) error {
-	r := bufio.NewReader(f.Content)
-	if hasAt(r, 0, "\x1f\x8b") {
-		plain, err := gzip.NewReader(r)
-		if err != nil {
-			return errors.Join(ErrDamaged, err)
-		}
-		r, f.Path = bufio.NewReader(unpacked{plain, ctx.Err}), strings.TrimSuffix(f.Path, ".gz")
-	}
-	switch f.Content = r; {
-	case hasAt(r, 0, "PK\x03\x04"):
-		return in.unzip(ctx, r)
-	case !hasAt(r, 257, "ustar\x00") && !hasAt(r, 257, "ustar  \x00"):
-		return in.file(ctx, f)
-	}
-	for archive := tar.NewReader(r); ; {
-		h, err := archive.Next()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return errors.Join(ErrDamaged, err)
-		}
-		if h.Typeflag == tar.TypeReg {
-			if err := in.file(ctx, File{h.Name, h.ModTime, unpacked{archive, ctx.Err}}); err != nil {
-				return err
-			}
-		}
+func skipBlankLines(r *bufio.Reader) {
+	for skipped := true; skipped; {
+		skipped = skipPrefix(r, "\n") || skipPrefix(r, "\r")
 	}
 }
 
-// rationed gives so many bytes, from anywhere.
-type rationed struct {
-	io.ReaderAt
-	left int64
-}
-
-// ReadAt implements io.ReaderAt.
-func (r *rationed) ReadAt(p []byte, off int64) (int, error) {
-	if r.left -= int64(len(p)); r.left < 0 {
-		return 0, ErrZIPTooLarge
+// importPlain imports a file that is neither compressed nor an archive, or reports why it does not.
+func (in *fileImport) importPlain(ctx context.Context, f File, r *bufio.Reader) error {
+	dir, name := path.Split(f.Path)
+	isMaildir := slices.Contains([]string{"cur", "new"}, path.Base(dir)) && !strings.HasPrefix(name, ".")
+	if !isMaildir { // where a message may well begin with an empty header
+		skipPrefix(r, "\ufeff")
+		skipBlankLines(r)
 	}
-	return r.ReaderAt.ReadAt(p, off)
-}
-
-func (in *fileImport) unzip(ctx context.Context, r io.Reader) error {
-	whole, err := in.o.Spool.Take(io.LimitReader(r, ZIPBytesMax+1))
-	if err != nil {
-		return err
-	}
-	defer whole.Close()
-	if whole.Size() > ZIPBytesMax {
-		return ErrZIPTooLarge
-	}
-	source := &rationed{whole, zipDirectoryMax}
-	archive, err := zip.NewReader(source, whole.Size())
-	if err != nil {
-		return errors.Join(ErrDamaged, err)
-	}
-	source.left = 2 * whole.Size() // files that overlap make a bomb
-	for _, f := range archive.File {
-		content, err := f.Open()
-		if err != nil {
-			return errors.Join(ErrDamaged, err)
-		}
-		err = in.file(ctx, File{f.Name, f.Modified, unpacked{content, ctx.Err}})
-		if _ = content.Close(); err != nil {
-			return err
-		}
+	switch extension := strings.ToLower(path.Ext(name)); {
+	case strings.HasPrefix(name, "._"): // macOS keeps a file's attributes under its name with this prefix
+		in.report.add(SkippedItem{Path: f.Path, Reason: NoMail})
+	case len(peek(r, 1)) == 0:
+		in.report.add(SkippedItem{Path: f.Path, Reason: EmptyFile})
+	case name == keywordsFile:
+		return in.readKeywords(f.Path, r)
+	case extension == ".emlx":
+		return in.importEmlx(ctx, f, r)
+	case isMaildir && !isBinary(r):
+		m := in.newMessage(f.Path, path.Dir(path.Clean(dir)))
+		m.received = f.Modified
+		return in.importSingle(ctx, m, r, in.readMaildirName(m, name))
+	case extension == ".eml" && !isBinary(r):
+		m := in.newMessage(f.Path, dir)
+		m.flags = mailbox.Seen.Names()
+		return in.importSingle(ctx, m, r, true)
+	case isMbox(r):
+		return in.importMbox(ctx, f.Path, r)
+	default:
+		in.report.add(SkippedItem{Path: f.Path, Reason: reasonToSkip(f.Path, r)})
 	}
 	return nil
 }
 
-func (in *fileImport) file(ctx context.Context, f File) error {
-	r := bufio.NewReader(f.Content)
-	dir, name := path.Split(f.Path)
-	m, folder := mailbox.NewMessage{Received: f.Modified}, dir
-	switch within := path.Base(dir); {
-	case name == "" || strings.HasPrefix(name, "."):
-		return nil
-	case name == keywordsFile:
-		return in.readKeywords(path.Clean(dir), r)
-	case within == "cur" || within == "new":
-		folder = path.Dir(path.Clean(dir))
-		in.describeMaildirFile(&m, folder, name)
-	case strings.EqualFold(path.Ext(name), ".eml"):
-		m.Received, m.Flags = time.Time{}, mailbox.Seen.Names()
-	case hasAt(r, 0, "From "):
-		return in.mbox(ctx, folderOf(f.Path), r)
-	default:
-		return nil
-	}
-	text := in.newText()
-	for {
-		piece, err := r.ReadSlice('\n')
-		if text.write(piece); errors.Is(err, io.EOF) {
-			return in.take(ctx, text, m, func(message.Header, *mailbox.NewMessage) string { return folderOf(folder) })
-		}
-		if err != nil && !errors.Is(err, bufio.ErrBufferFull) {
-			text.file.Close()
-			return err
-		}
-	}
+// isBinary tells whether a file begins with neither a header field nor text.
+func isBinary(r *bufio.Reader) bool {
+	front := peek(r, 512)
+	return !fieldName.Match(front) &&
+		bytes.ContainsFunc(front, func(c rune) bool { return c < ' ' && !strings.ContainsRune("\t\r\n\x1b", c) })
 }
 
-// text collects one message. If its first line ends with LF alone, as in most files, all get the CRLF of mail.
-type text struct {
-	file  *spool.File
-	sum   hash.Hash
-	out   *bufio.Writer
-	left  int64 // bytes; below 0: it is too large
-	lines int
-	unix  bool
-	last  byte
+// auxiliaryFile matches the names of indexes and settings that mail programs and file managers keep beside mail.
+var auxiliaryFile = regexp.MustCompile(`^(?:dovecot[.-].*|courier[a-z]+|maildirfolder|maildirsize|\.?subscriptions|` +
+	`\.uidvalidity|\.mbsyncstate|.*\.msf|msgFilterRules\.dat|popstate\.dat|filterlog\.html|table_of_contents|` +
+	`Info\.plist|\.DS_Store|Thumbs\.db|desktop\.ini|archive_browser\.html)$`)
+
+// reasonToSkip classifies a file that holds no mail in a format that we read.
+func reasonToSkip(file string, r *bufio.Reader) SkipReason {
+	switch extension := strings.ToLower(path.Ext(file)); {
+	case auxiliaryFile.MatchString(path.Base(file)):
+		return NoMail
+	case hasAt(r, 0, "!BDN") || extension == ".msg" || extension == ".olm":
+		return OutlookFile
+	case extension == ".emlxpart" || strings.Contains(file, ".mbox/") && strings.Contains(file, "/Attachments/"):
+		return AppleAttachment
+	}
+	return UnknownFormat
 }
 
-func (w *writer) newText() *text {
-	t := &text{file: w.o.Spool.Create(), sum: sha256.New(), left: w.o.MessageBytes}
-	t.out = bufio.NewWriterSize(io.MultiWriter(t.file, t.sum), 32<<10)
-	return t
-}
-
-// write takes a line, or a piece of one. Errors come with Flush.
-func (t *text) write(piece []byte) {
-	if t.left -= int64(len(piece)); t.left < 0 {
-		return
+// importSingle imports a file that is one message. If hasFlags is false they are looked for in Thunderbird's fields.
+func (in *fileImport) importSingle(ctx context.Context, m *fileMessage, r *bufio.Reader, hasFlags bool) error {
+	line, _, hasFromLine := cutFromLine(peek(r, separatorBytes))
+	if hasFromLine && !bytes.HasPrefix(line, []byte("From :")) { // which is an obsolete form of the From field
+		skipPrefix(r, string(line)+"\n")
 	}
-	piece, ends := bytes.CutSuffix(piece, []byte("\n"))
-	if _, _ = t.out.Write(piece); len(piece) > 0 {
-		t.last = piece[len(piece)-1]
-	}
-	if !ends {
-		return
-	}
-	if t.lines++; t.lines == 1 {
-		t.unix = t.last != '\r'
-	}
-	if t.unix && t.last != '\r' {
-		_ = t.out.WriteByte('\r')
-	}
-	t.last = '\n'
-	_ = t.out.WriteByte('\n')
-}
-
-// take stores a message that is complete. place names its folder, and may tell more of it by its header.
-func (w *writer) take(
-	ctx context.Context, t *text, m mailbox.NewMessage, place func(message.Header, *mailbox.NewMessage) string,
-) error {
-	flushed := t.out.Flush()
-	h, err := message.ReadHeader(t.file)
-	if err = cmp.Or(flushed, err); err == nil {
-		err = w.enter(ctx, place(h, &m))
-	}
-	if err != nil || t.left < 0 || t.file.Size() == 0 {
-		t.file.Close()
-		w.Skipped++
+	if err := m.text.readFrom(r); err != nil {
+		m.text.file.Close()
 		return err
 	}
-	m.Content, m.Received, m.Once = t.file, cmp.Or(m.Received, h.Date()), w.once(fmt.Sprintf("%x", t.sum.Sum(nil)))
-	return w.add(ctx, m, t.file.Close)
+	return in.store(ctx, m, func(h message.Header) {
+		if !hasFlags {
+			m.readMozillaStatus(h)
+		}
+	})
+}
+
+// fileMessage is a message that is being read from a file.
+type fileMessage struct {
+	text     *text
+	path     string // of the file
+	flags    []string
+	received time.Time // zero: the Date field tells
+
+	// The message goes to folders, or else to the folder for which the mbox file or directory folderPath stands.
+	folders       []string
+	folderPath    string
+	isThunderbird bool
+	isExpunged    bool
+}
+
+func (in *fileImport) newMessage(file, folderPath string) *fileMessage {
+	return &fileMessage{text: in.newText(), path: file, folderPath: folderPath}
+}
+
+// store queues a message that was read completely, and releases its text in every case. readHeader may change m.
+func (in *fileImport) store(ctx context.Context, m *fileMessage, readHeader func(message.Header)) error {
+	content := m.text.file
+	flushErr := m.text.out.Flush()
+	h, err := message.ReadHeader(content)
+	if err := errors.Join(flushErr, err); err != nil {
+		content.Close()
+		return fmt.Errorf("spool a message: %w", err)
+	}
+	readHeader(h)
+	if reason := m.reasonToSkip(); reason != "" {
+		in.report.add(SkippedItem{Path: m.path, Subject: h.Text("Subject"), Reason: reason})
+		content.Close()
+		return nil
+	}
+	if len(m.folders) == 0 {
+		m.folders = []string{folderOf(m.folderPath, m.isThunderbird)}
+	}
+	stored := mailbox.NewMessage{Content: content, Flags: m.flags, Received: cmp.Or(m.received, h.Date())}
+	for i, folder := range m.folders {
+		if i > 0 {
+			in.queue(stored)
+		}
+		if err := in.enter(ctx, folder); err != nil {
+			content.Close()
+			return err
+		}
+		stored.Once = in.once(fmt.Sprintf("%x", m.text.sum.Sum(nil)))
+	}
+	return in.add(ctx, stored, content.Close)
+}
+
+// reasonToSkip is empty for a message that is to be stored.
+func (m *fileMessage) reasonToSkip() SkipReason {
+	switch {
+	case m.isExpunged:
+		return DeletedMessage
+	case m.text.left < 0:
+		return TooLarge
+	case m.text.file.Size() == 0:
+		return EmptyFile
+	}
+	return ""
 }

@@ -2,11 +2,9 @@ package migrate
 
 import (
 	"archive/tar"
-	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"net/url"
 	"path"
 	"slices"
 	"strconv"
@@ -23,63 +21,71 @@ const (
 	// maildirLetters are in the order of the bits of mailbox.Flags.
 	maildirLetters = "RFTSD"
 	keywordsFile   = "dovecot-keywords"
+	// maxKeywordFolders is how many folders' keywords an import remembers.
+	maxKeywordFolders = 256
 )
 
 // escapeName makes the name of a folder a path that leads nowhere else, on any system.
 var escapeName = strings.NewReplacer("%", "%25", ".", "%2E", `\`, "%5C", ":", "%3A").Replace
 
-// folderOf is the name of the folder that a Maildir or an mbox file stands for.
-func folderOf(file string) string {
-	levels := strings.Split(strings.TrimPrefix(path.Clean("/"+file), "/"), "/")
-	last := levels[len(levels)-1]
-	if last == "mbox" { // Apple's NAME.mbox/mbox, or ~/mbox
-		levels = levels[:len(levels)-1]
-	}
-	if i := slices.IndexFunc(levels, func(l string) bool {
-		return slices.Contains([]string{"mail", "maildir", ".maildir"}, strings.ToLower(l))
-	}); i >= 0 {
-		levels = levels[i+1:]
-	}
-	if strings.HasPrefix(last, ".") && len(levels) > 0 {
-		last, _ = imapwire.DecodeUTF7(last[1:])
-		levels = strings.Split(last, ".")
-	}
-	for i, l := range levels {
-		l = strings.TrimSuffix(strings.TrimSuffix(l, ".mbox"), ".sbd")
-		unescaped, _ := url.PathUnescape(l) // else it is not one of ours
-		levels[i] = cmp.Or(unescaped, l)
-	}
-	return strings.Join(levels, mailbox.Separator)
+// maildirKeywords are the names that the letters a to z stand for in one folder.
+type maildirKeywords struct {
+	names [26]string
+	// wereMissed: a message with such letters came before the folder's keywordsFile.
+	wereMissed bool
 }
 
-func (in *fileImport) readKeywords(dir string, r io.Reader) error {
+// keywordsOf returns what is known of a folder's keywords.
+func (in *fileImport) keywordsOf(dir string) *maildirKeywords {
+	if in.keywords[dir] == nil {
+		if len(in.keywords) == maxKeywordFolders {
+			clear(in.keywords)
+		}
+		in.keywords[strings.Clone(dir)] = new(maildirKeywords)
+	}
+	return in.keywords[dir]
+}
+
+func (in *fileImport) readKeywords(file string, r io.Reader) error {
 	lines, err := io.ReadAll(io.LimitReader(r, 8<<10))
-	in.keywordsDir, in.keywords = dir, [26]string{}
+	keywords := in.keywordsOf(path.Dir(file))
+	if keywords.wereMissed {
+		in.report.add(SkippedItem{Path: file, Reason: LateKeywords})
+	}
+	*keywords = maildirKeywords{}
 	for line := range strings.Lines(string(lines)) {
 		number, name, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if n, err := strconv.Atoi(number); err == nil && n >= 0 && n < len(in.keywords) {
-			in.keywords[n] = name
+		if n, err := strconv.Atoi(number); err == nil && n >= 0 && n < len(keywords.names) {
+			keywords.names[n] = name
 		}
 	}
 	return err
 }
 
-// describeMaildirFile reads a name such as "1700000000.M1P2.host:2,RS". Other systems have ";" or "!" for the colon.
-func (in *fileImport) describeMaildirFile(m *mailbox.NewMessage, dir, name string) {
+// readMaildirName reads a name such as "1700000000.M1P2.host:2,RS", and tells whether it has flags. Other systems have
+// ";" or "!" for the colon.
+func (in *fileImport) readMaildirName(m *fileMessage, name string) bool {
 	first, _, _ := strings.Cut(name, ".")
-	if seconds, err := strconv.ParseUint(first, 10, 32); err == nil && m.Received.IsZero() {
-		m.Received = time.Unix(int64(seconds), 0).UTC()
+	if seconds, err := strconv.ParseUint(first, 10, 32); err == nil && m.received.IsZero() {
+		m.received = time.Unix(int64(seconds), 0).UTC()
 	}
 	i := strings.LastIndex(name, "2,")
 	if i < 1 || !strings.Contains(":;!_", name[i-1:i]) {
-		return
+		return false
 	}
-	m.Flags = flagsByLetters(maildirLetters, name[i:]).Names()
-	for _, c := range name[i:] {
-		if c >= 'a' && c <= 'z' && dir == in.keywordsDir {
-			m.Flags = append(m.Flags, in.keywords[c-'a'])
+	letters, _, _ := strings.Cut(name[i:], ".")
+	m.flags = flagsByLetters(maildirLetters, letters).Names()
+	for _, letter := range letters {
+		switch {
+		case letter == 'P':
+			m.flags = append(m.flags, forwardedKeyword)
+		case letter >= 'a' && letter <= 'z':
+			keywords := in.keywordsOf(m.folderPath)
+			keywords.wereMissed = keywords.wereMissed || keywords.names[letter-'a'] == ""
+			m.flags = append(m.flags, keywords.names[letter-'a'])
 		}
 	}
+	return true
 }
 
 // WriteMaildir writes a tar archive with every message byte for byte. The format has room for 26 keywords in a folder.

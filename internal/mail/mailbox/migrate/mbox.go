@@ -1,12 +1,10 @@
 package migrate
 
 import (
-	"archive/zip"
 	"bufio"
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"regexp"
 	"slices"
@@ -14,14 +12,63 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/mail/mailbox"
 	"grange/internal/mail/message"
 )
 
-// The format is that of RFC 4155, with the reversible quoting of "mboxrd".
+// The format is that of RFC 4155. One ">" is removed from quoted From lines, as in mboxrd. A message whose
+// Content-Length leads exactly to the next one (mboxcl2) is taken as it is.
 
-// fromLine begins a message. Thunderbird writes it without a date.
-var fromLine = regexp.MustCompile(`^From (?:\S*\s+(.*\d\d:\d\d.*?))?\s*$`)
+const (
+	// mboxLookahead is the size of the read buffer. A Content-Length beyond it cannot be checked, and is ignored.
+	mboxLookahead = 2 << 20
+	// separatorBytes are enough for a From_ line and the name of the field after it.
+	separatorBytes = 1024
+)
+
+var (
+	// fromLine has a sender, which Mailman writes as "name at domain", and what may be a date.
+	fromLine = regexp.MustCompile(`^From (?:"[^"]*"\S*|\S*(?: at \S+)?) *` +
+		`\b((?:Mon|Tue|Wed|Thu|Fri|Sat|Sun),? .*?)(?: remote from \S+)?\s*$`)
+	// fieldName begins a header. Some delivery agents keep an earlier From_ line, quoted.
+	fieldName = regexp.MustCompile(`^(?:[!-9;-~]+:|>From )`)
+	// traceField is a first field that only mail software writes.
+	traceField = regexp.MustCompile(`^(?i:Return-Path|Received|Delivered-To|X-Mozilla-Status|X-Account-Key|X-GM-THRID):`)
+)
+
+// fromLineDate reads the date of a From_ line in the spellings that Dovecot accepts. It is zero for any other line.
+func fromLineDate(line []byte) time.Time {
+	match := fromLine.FindSubmatch(line)
+	if match == nil {
+		return time.Time{}
+	}
+	date := strings.Join(strings.Fields(string(match[1])), " ")
+	for _, clock := range []string{"15:04:05", "15:04"} {
+		for _, zone := range []string{"", " -0700", " MST"} {
+			for _, layout := range []string{
+				"Mon Jan 2 " + clock + " 2006" + zone, "Mon Jan 2 " + clock + zone + " 2006", "Mon, 2 Jan 2006 " + clock + zone,
+			} {
+				if t, err := time.ParseInLocation(layout, date, time.UTC); err == nil {
+					return t
+				}
+			}
+		}
+	}
+	return time.Time{}
+}
+
+// cutFromLine tells whether text begins with "From " and continues with a header field in its second line.
+func cutFromLine(text []byte) (line, header []byte, ok bool) {
+	line, header, _ = bytes.Cut(text, []byte("\n"))
+	return line, header, bytes.HasPrefix(line, []byte("From ")) && fieldName.Match(header)
+}
+
+// isMbox tells whether a file begins like an mbox.
+func isMbox(r *bufio.Reader) bool {
+	line, _, hasHeader := cutFromLine(peek(r, separatorBytes))
+	return hasHeader || !fromLineDate(line).IsZero()
+}
+
+func isBlank(line []byte) bool { return string(line) == "\n" || string(line) == "\r\n" }
 
 // quotedFrom tells how many ">" stand before "From " in a line; -1: it is no such line.
 func quotedFrom(line []byte) int {
@@ -31,199 +78,130 @@ func quotedFrom(line []byte) int {
 	return -1
 }
 
-// statusLetters are those of the fields Status and X-Status, in the order of the bits of mailbox.Flags.
-const statusLetters = "AFDRT"
+// mboxReader splits an mbox into messages.
+type mboxReader struct {
+	*bufio.Reader
+	// isUndated: the file's first From_ line has no date that we can read, so the others need none either.
+	isUndated bool
+}
 
-func flagsByLetters(letters, text string) (flags mailbox.Flags) {
-	for i, letter := range letters {
-		if strings.ContainsRune(text, letter) {
-			flags |= 1 << i
-		}
+// beginsMessage tells whether text, which starts a line, is the From_ line of a message.
+func (r *mboxReader) beginsMessage(text []byte, afterBlank bool) bool {
+	line, header, ok := cutFromLine(text)
+	if !ok {
+		return false
 	}
-	return flags
-}
-
-func lettersOf(letters string, flags mailbox.Flags) (text []byte) {
-	for i := range len(letters) {
-		if flags&(1<<i) != 0 {
-			text = append(text, letters[i])
-		}
+	if !fromLineDate(line).IsZero() {
+		return true
 	}
-	return text
+	isBare := len(bytes.Trim(line[len("From"):], " -\r")) == 0 // as Thunderbird writes it
+	if traceField.Match(header) {
+		return afterBlank || isBare
+	}
+	return afterBlank && (isBare || r.isUndated)
 }
 
-// mboxMessage is one that is being read.
-type mboxMessage struct {
-	*text
-	received time.Time
-	status   message.Header // the fields for flags that stand before all others: they belong to the file
-	blank    []byte         // the empty line before this one, which belongs to the file if a message follows
+// endsAfter tells whether the file ends, or the next message begins, after a body of that length.
+func (r *mboxReader) endsAfter(length int) bool {
+	if length > mboxLookahead-separatorBytes {
+		return false
+	}
+	ahead := peek(r.Reader, length+separatorBytes)
+	if len(ahead) < length {
+		return false
+	}
+	rest := bytes.TrimLeft(ahead[length:], "\r\n")
+	return len(rest) == 0 && len(ahead) < length+separatorBytes || r.beginsMessage(rest, true)
 }
 
-func (in *fileImport) mbox(ctx context.Context, folder string, r *bufio.Reader) error {
-	var m *mboxMessage
-	for begins := true; ; {
-		line, err := r.ReadSlice('\n')
-		ends, whole := errors.Is(err, io.EOF), err == nil
-		if !whole && !ends && !errors.Is(err, bufio.ErrBufferFull) {
-			if m != nil {
-				m.file.Close()
-			}
-			return err
+// readLine reads a line, or as much of it as fits the buffer. At the end of the file it returns nothing.
+func (r *mboxReader) readLine() (piece []byte, isWhole bool, err error) {
+	piece, err = r.ReadSlice('\n')
+	if err == io.EOF || errors.Is(err, bufio.ErrBufferFull) { //nolint:errorlint // a wrapped EOF is a failure
+		return piece, false, nil
+	}
+	return piece, true, err
+}
+
+// readMessage reads from a From_ line up to the next one. It returns the fields for flags that stand before all others,
+// which belong to the file and not to the message.
+func (r *mboxReader) readMessage(m *fileMessage) (status message.Header, err error) {
+	line, _, err := r.readLine()
+	if err != nil {
+		return nil, err
+	}
+	m.received = fromLineDate(line)
+	var blank []byte // the empty line before this one, which belongs to the file if a message follows
+	inHeader, contentLength := true, -1
+	for atLineStart := true; ; {
+		if atLineStart && r.beginsMessage(peek(r.Reader, separatorBytes), blank != nil) {
+			return status, nil
 		}
-		next := m == nil || begins && whole && quotedFrom(line) == 0 && fromLine.Match(line)
-		if !next && len(line) > 0 {
-			m.line(line, begins)
+		line, isWhole, err := r.readLine()
+		if err != nil || len(line) == 0 {
+			return status, err
 		}
-		if m != nil && (next || ends) {
-			place := func(h message.Header, n *mailbox.NewMessage) string {
-				return describe(append(m.status, h...), n, folder)
+		m.text.write(blank)
+		blank = nil
+		switch field := message.Field(line); {
+		case !atLineStart:
+			m.text.write(line)
+		case m.text.lines == 0 && len(status) < 4096 && isWhole &&
+			slices.ContainsFunc([]string{"Status", "X-Status", "X-Keywords"}, field.Is):
+			status = append(status, line...)
+		case isBlank(line):
+			blank = bytes.Clone(line)
+			if inHeader && contentLength >= 0 && r.endsAfter(contentLength) {
+				m.text.write(blank)
+				return status, r.readCountedBody(m.text, contentLength)
 			}
-			if err := in.take(ctx, m.text, mailbox.NewMessage{Received: m.received}, place); err != nil {
-				return err
+			inHeader = false
+		case quotedFrom(line) > 0:
+			m.text.write(line[1:])
+		default:
+			if inHeader && field.Is("Content-Length") {
+				contentLength, _ = strconv.Atoi(field.Value()) // endsAfter refutes a wrong one
 			}
+			m.text.write(line)
 		}
-		if ends {
+		atLineStart = isWhole
+	}
+}
+
+// readCountedBody reads a body that endsAfter has found in the buffer, and the empty lines after it.
+func (r *mboxReader) readCountedBody(t *text, length int) error {
+	for line := range bytes.Lines(peek(r.Reader, length)) {
+		t.write(line)
+	}
+	_, err := r.Discard(length)
+	skipBlankLines(r.Reader)
+	return err
+}
+
+func (in *fileImport) importMbox(ctx context.Context, path string, content io.Reader) error {
+	if in.mboxBuffer == nil {
+		in.mboxBuffer = bufio.NewReaderSize(nil, mboxLookahead)
+	}
+	in.mboxBuffer.Reset(content)
+	r := &mboxReader{Reader: in.mboxBuffer}
+	first, _, _ := cutFromLine(peek(r.Reader, separatorBytes))
+	r.isUndated = fromLineDate(first).IsZero()
+	for {
+		_, err := r.Peek(1)
+		if err == io.EOF { //nolint:errorlint // a wrapped EOF is a failure
 			return nil
 		}
-		if begins = whole; next {
-			m = &mboxMessage{text: in.newText(), received: dateOf(line)}
-		}
-	}
-}
-
-func dateOf(line []byte) time.Time {
-	for _, layout := range []string{time.ANSIC, time.RubyDate, time.ANSIC + " -0700"} {
-		if t, err := time.Parse(layout, string(fromLine.ReplaceAll(line, []byte("$1")))); err == nil {
-			return t
-		}
-	}
-	return time.Time{}
-}
-
-// line takes a line, or a piece of one.
-func (m *mboxMessage) line(line []byte, begins bool) {
-	m.write(m.blank)
-	switch m.blank = nil; {
-	case !begins:
-		m.write(line)
-	case m.lines == 0 && len(m.status) < 4096 && line[len(line)-1] == '\n' &&
-		slices.ContainsFunc([]string{"Status", "X-Status", "X-Keywords"}, message.Field(line).Is):
-		m.status = append(m.status, line...)
-	case string(line) == "\n" || string(line) == "\r\n":
-		m.blank = bytes.Clone(line)
-	case quotedFrom(line) > 0:
-		m.write(line[1:])
-	default:
-		m.write(line)
-	}
-}
-
-// describe reads what mutt, Dovecot, Thunderbird and Gmail note in a header, and gives the folder.
-func describe(h message.Header, m *mailbox.NewMessage, folder string) string {
-	flags, keywords := flagsByLetters(statusLetters, h.Get("Status")+h.Get("X-Status")), h.Get("X-Keywords")
-	labels := strings.Split(strings.ToLower(h.Text("X-Gmail-Labels")), ",")
-	has := func(names ...string) bool {
-		return slices.ContainsFunc(labels, func(l string) bool { return slices.Contains(names, l) })
-	}
-	switch bits, err := strconv.ParseUint(h.Get("X-Mozilla-Status"), 16, 16); {
-	case bytes.HasPrefix(h, []byte("Status:")): // the others are from an earlier move
-	case err == nil:
-		flags, keywords = 0, h.Get("X-Mozilla-Keys")
-		for i, f := range []mailbox.Flags{mailbox.Seen, mailbox.Answered, mailbox.Flagged, mailbox.Deleted} {
-			if bits&(1<<i) != 0 {
-				flags |= f
-			}
-		}
-	case labels[0] != "":
-		if folder = "Archive"; !has("unread", "non lus") {
-			flags |= mailbox.Seen
-		}
-		if has("starred", "suivis") {
-			flags |= mailbox.Flagged
-		}
-		if i := slices.IndexFunc(labels, func(l string) bool { return usualRoles[l] != "" }); i >= 0 {
-			folder = labels[i]
-		}
-	}
-	m.Flags = append(flags.Names(), strings.Fields(strings.ReplaceAll(keywords, ",", " "))...)
-	return folder
-}
-
-// eachMessage visits those of a folder. Those that are locked come as the note that says so.
-func eachMessage(
-	ctx context.Context, m *mailbox.Mailbox, f *mailbox.Folder, visit func(*mailbox.Entry, io.Reader) error,
-) error {
-	const perCheck = 100 // messages, after which the login is checked again
-	some := func(from int) error {
-		r, err := m.Reader(ctx)
 		if err != nil {
 			return err
 		}
-		defer r.Close()
-		for i := from; i < min(from+perCheck, f.Len()); i++ {
-			c, err := r.Open(ctx, f.At(i))
-			if err != nil {
-				return err
-			}
-			err = visit(f.At(i), message.Reader(c))
-			if c.Close(); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	for from := 0; from < f.Len(); from += perCheck {
-		if err := some(from); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// WriteMboxes adds each folder to an archive, as the file mail/NAME.mbox. Lines end with LF there.
-func WriteMboxes(ctx context.Context, m *mailbox.Mailbox, archive *zip.Writer, now time.Time) error {
-	v, err := m.View(ctx)
-	if err != nil {
-		return err
-	}
-	for _, f := range v.Folders {
-		file, err := archive.CreateHeader(&zip.FileHeader{
-			Name: "mail/" + escapeName(f.Name) + ".mbox", Method: zip.Deflate, Modified: now,
-		})
+		m := in.newMessage(path, path)
+		status, err := r.readMessage(m)
 		if err != nil {
+			m.text.file.Close()
 			return err
 		}
-		w := bufio.NewWriter(file)
-		err = eachMessage(ctx, m, f, func(e *mailbox.Entry, content io.Reader) error {
-			_, _ = fmt.Fprintf(w, "From MAILER-DAEMON %s\nStatus: %sO\nX-Status: %s\nX-Keywords: %s\n", // see Flush
-				e.Received().UTC().Format(time.ANSIC), lettersOf(statusLetters, e.Flags&mailbox.Seen),
-				lettersOf(statusLetters, e.Flags&^mailbox.Seen), strings.Join(v.FlagsOf(e)[len(e.Flags.Names()):], " "))
-			return errors.Join(writeQuoted(w, bufio.NewReader(content)), w.Flush())
-		})
-		if err != nil {
+		if err := in.store(ctx, m, func(h message.Header) { m.readMboxStatus(append(status, h...)) }); err != nil {
 			return err
-		}
-	}
-	return nil
-}
-
-// writeQuoted writes a message and the empty line after it. Errors of w are left to its Flush.
-func writeQuoted(w *bufio.Writer, r *bufio.Reader) error {
-	for begins := true; ; {
-		line, more, err := r.ReadLine()
-		if errors.Is(err, io.EOF) {
-			return w.WriteByte('\n')
-		}
-		if err != nil {
-			return err
-		}
-		if begins && quotedFrom(line) >= 0 {
-			_ = w.WriteByte('>')
-		}
-		_, _ = w.Write(line)
-		if begins = !more; begins {
-			_ = w.WriteByte('\n')
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -68,7 +69,7 @@ func (i *Importer) Close() {
 type Counts struct {
 	// Done are in the mailbox, by this import or an earlier one.
 	Done int `json:"done"`
-	// Skipped were too large, or the other side did not give them.
+	// Skipped are the messages and files that were left out although they may hold mail.
 	Skipped int `json:"skipped"`
 }
 
@@ -79,11 +80,11 @@ type writer struct {
 	mailbox *mailbox.Mailbox
 	end     func()
 
-	folderName string
-	folder     mailbox.FolderID
-	batch      []mailbox.NewMessage
-	free       []func() // the contents of the batch
-	bytes      int64
+	folders map[string]mailbox.FolderID // by their names at the source
+	folder  mailbox.FolderID
+	batches map[mailbox.FolderID][]mailbox.NewMessage
+	free    []func() // one for each message in the batches, however many folders it goes to
+	bytes   int64
 }
 
 // begin takes a place, or is admission.ErrBusy. The caller calls writer.end.
@@ -95,7 +96,10 @@ func (i *Importer) begin(ctx context.Context, m *mailbox.Mailbox) (context.Conte
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	i.running[m.Owner] = cancel
-	w := &writer{o: &i.o, mailbox: m}
+	w := &writer{
+		o: &i.o, mailbox: m, folders: make(map[string]mailbox.FolderID),
+		batches: make(map[mailbox.FolderID][]mailbox.NewMessage),
+	}
 	w.end = func() {
 		cancel()
 		w.drop()
@@ -106,81 +110,87 @@ func (i *Importer) begin(ctx context.Context, m *mailbox.Mailbox) (context.Conte
 	return ctx, w, nil
 }
 
-// usualRoles are the names that folders with a role have elsewhere.
-var usualRoles = map[string]mailbox.Role{
-	"": mailbox.Inbox, "inbox": mailbox.Inbox, "drafts": mailbox.Drafts, "brouillons": mailbox.Drafts,
-	"sent": mailbox.Sent, "sent items": mailbox.Sent, "sent messages": mailbox.Sent, "envoyés": mailbox.Sent,
-	"trash": mailbox.Trash, "deleted items": mailbox.Trash, "deleted messages": mailbox.Trash, "corbeille": mailbox.Trash,
-	"junk": mailbox.Junk, "spam": mailbox.Junk, "archive": mailbox.Archive, "archived": mailbox.Archive,
-}
-
 // enter says where the next messages go.
 func (w *writer) enter(ctx context.Context, name string) (err error) {
-	if w.folder != 0 && name == w.folderName {
+	if id, ok := w.folders[name]; ok {
+		w.folder = id
 		return nil
 	}
-	if err := w.flush(ctx); err != nil {
+	if w.folder, err = w.findOrCreateFolder(ctx, name); err != nil {
 		return err
 	}
-	w.folderName = name
-	if role, ok := usualRoles[strings.ToLower(name)]; ok {
-		w.folder, err = w.mailbox.FolderFor(ctx, role)
-		return err
+	if len(w.folders) < mailbox.FoldersMax && len(name) <= mailbox.NameMax {
+		w.folders[strings.Clone(name)] = w.folder
+	}
+	return nil
+}
+
+func (w *writer) findOrCreateFolder(ctx context.Context, name string) (mailbox.FolderID, error) {
+	if role := roleOf(name); role != "" {
+		return w.mailbox.FolderFor(ctx, role)
 	}
 	v, err := w.mailbox.View(ctx)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	if top, _, _ := strings.Cut(name, mailbox.Separator); top == mailbox.SharedName {
 		name = "Imported/" + name
 	}
-	if _, err := mailbox.CleanName(name); err != nil || v.ByName(name) != nil && v.ByName(name).Role == mailbox.Rejected {
+	name, err = mailbox.CleanName(name)
+	if err != nil || v.ByName(name) != nil && v.ByName(name).Role == mailbox.Rejected {
 		name = "Imported"
 	}
 	if f := v.ByName(name); f != nil {
-		w.folder = f.ID
-		return nil
+		return f.ID, nil
 	}
-	w.folder, err = w.mailbox.CreateFolder(ctx, name, "")
-	return err
+	return w.mailbox.CreateFolder(ctx, name, "")
 }
 
 // once is the mailbox.NewMessage.Once of what has a name at its source. Who deletes a folder can import it anew.
 func (w *writer) once(name string) string { return fmt.Sprintf("import %d %s", w.folder, name) }
 
-// add stores a message soon, and then calls free.
-func (w *writer) add(ctx context.Context, m mailbox.NewMessage, free func()) error {
-	m.Flags = slices.DeleteFunc(m.Flags, func(name string) bool {
+// queue adds a message to the batch of the folder that was entered last.
+func (w *writer) queue(m mailbox.NewMessage) {
+	m.Flags = slices.DeleteFunc(slices.Clone(m.Flags), func(name string) bool {
 		return !mailbox.IsKeyword(name) && mailbox.ParseFlag(name) == 0
 	})
-	w.batch, w.free, w.bytes = append(w.batch, m), append(w.free, free), w.bytes+m.Content.Size()
-	if len(w.batch) < batchMessages && w.bytes < batchBytes {
+	w.batches[w.folder] = append(w.batches[w.folder], m)
+}
+
+// add stores a message soon, and then calls free. Copies for other folders are queued before it.
+func (w *writer) add(ctx context.Context, m mailbox.NewMessage, free func()) error {
+	w.queue(m)
+	w.free = append(w.free, free)
+	w.bytes += m.Content.Size()
+	if len(w.free) < batchMessages && w.bytes < batchBytes {
 		return nil
 	}
 	return w.flush(ctx)
 }
 
 func (w *writer) flush(ctx context.Context) error {
-	if len(w.batch) == 0 {
-		return nil
-	}
 	defer w.drop()
-	_, err := w.mailbox.Append(ctx, w.folder, w.batch...)
-	if errors.Is(err, mailbox.ErrLimit) { // the mail matters more than its keywords
-		for i := range w.batch {
-			w.batch[i].Flags = slices.DeleteFunc(w.batch[i].Flags, mailbox.IsKeyword)
+	for _, folder := range slices.Sorted(maps.Keys(w.batches)) {
+		batch := w.batches[folder]
+		_, err := w.mailbox.Append(ctx, folder, batch...)
+		if errors.Is(err, mailbox.ErrLimit) { // the mail matters more than its keywords
+			for i := range batch {
+				batch[i].Flags = slices.DeleteFunc(batch[i].Flags, mailbox.IsKeyword)
+			}
+			_, err = w.mailbox.Append(ctx, folder, batch...)
 		}
-		_, err = w.mailbox.Append(ctx, w.folder, w.batch...)
+		if err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		w.Done += len(w.batch)
-	}
-	return err
+	w.Done += len(w.free)
+	return nil
 }
 
 func (w *writer) drop() {
 	for _, free := range w.free {
 		free()
 	}
-	w.batch, w.free, w.bytes = nil, nil, 0
+	clear(w.batches)
+	w.free, w.bytes = nil, 0
 }

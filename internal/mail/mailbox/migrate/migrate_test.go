@@ -90,7 +90,7 @@ func (w *world) bobHas(want ...string) {
 }
 
 // take imports files, given as paths and contents in turn.
-func (w *world) take(files ...string) (migrate.Counts, error) {
+func (w *world) take(files ...string) (migrate.FileReport, error) {
 	return w.Files(w.Context(), w.bob, func() (f migrate.File, _ error) {
 		if len(files) == 0 {
 			return f, io.EOF
@@ -137,7 +137,7 @@ var othersFiles = []string{
 func TestFilesOfOtherProgramsKeepFoldersFlagsAndDates(t *testing.T) {
 	w := newWorld(t)
 	n, err := w.take(append([]string{"large.eml", strings.Repeat("x", 2<<20)}, othersFiles...)...)
-	if err != nil || n.Skipped != 1 {
+	if err != nil || n.Skipped.Count != 1 {
 		t.Errorf("%+v, %v", n, err)
 	}
 	w.bobHas(
@@ -153,11 +153,15 @@ func FuzzFiles(f *testing.F) {
 	for i := 0; i < len(othersFiles); i += 2 {
 		f.Add(othersFiles[i], othersFiles[i+1])
 	}
+	f.Add("INBOX.mbox/Messages/1.emlx", emlx("A: b\n\nc\n", 1))
+	f.Add("a.tgz", gzipped(tarOf("cur/1:2,Sa", gzipped("A: b\n"))))
+	f.Add("counted", fromLine+"X-Gmail-Labels: \"a,b\",c/d\nContent-Length: 2\n\nx\n\n"+fromLine+"A: b\n")
 	w := newWorld(f)
 	f.Fuzz(func(t *testing.T, path, content string) {
 		w.TB = t
 		_, err := w.take(path, content)
-		if err != nil && !errors.Is(err, migrate.ErrDamaged) && !errors.Is(err, mailbox.ErrLimit) {
+		if err != nil && !errors.Is(err, migrate.ErrDamaged) && !errors.Is(err, mailbox.ErrLimit) &&
+			!errors.Is(err, migrate.ErrZIPTooLarge) {
 			t.Error(err)
 		}
 	})
