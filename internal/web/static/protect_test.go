@@ -120,3 +120,26 @@ func TestARestrictionThatCannotBeHonouredRefusesTheDeployOrClosesTheSite(t *test
 		}
 	}
 }
+
+func TestRulesMatchPercentEncodedPaths(t *testing.T) {
+	w := newWorld(t)
+	w.create("blog", map[string]string{
+		"a b.html": "spaced", "e\u0301te\u0301/x.html": "secret", "100%/é.html": "secret", "q%20r.html": "secret",
+		"_redirects": "/%C3%A9 /one 301\n/old%20news/:year/%c3%a0/* /:year/:splat 302\n/star%2A /two 301\n" +
+			"/show /a%20b.html 200\n/find q=%C3%A9 /three 301\nhttps://blog.localhost/50%2525 /four 301\n" +
+			"/*/caf%E9 /five 301\n/10% /six 301",
+		"_headers": "/a%20b.html\n  X-Test: yes\n/%C3%A9t%C3%A9/*\n  Basic-Auth: ada:sesame\n" +
+			"/100%/%C3%A9.html\n  Basic-Auth: ada:sesame\n/q%2520r.html\n  Basic-Auth: ada:sesame\n",
+	})
+	for path, want := range map[string]string{
+		"%C3%A9": "301 /one", "old%20news/2020/%C3%A0/a%20b": "302 /2020/a%20b", "star*": "301 /two", "starlet": "404 ",
+		"show": "200 ", "find?q=%C3%A9": "301 /three", "50%2525": "301 /four", "a/caf%E9": "301 /five", "10%25": "301 /six",
+		"a%20b.html": "200 yes", "e%CC%81te%CC%81/x.html": "401 ", "e%CC%81te%CC%81%2Fx": "401 ",
+		"100%25/%C3%A9.html": "401 ", "q%2520r.html": "401 ",
+	} {
+		a := w.get("blog.localhost/" + path)
+		if got := fmt.Sprint(a.StatusCode, " ", a.Header.Get("Location"), a.Header.Get("X-Test")); got != want {
+			t.Errorf("%s: got %q, want %q", path, got, want)
+		}
+	}
+}

@@ -26,7 +26,6 @@ import (
 	"grange/internal/lib/lru"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/trace"
-	"grange/internal/netx/cors"
 	"grange/internal/netx/exchange"
 	"grange/internal/netx/sigv4"
 	"grange/internal/store"
@@ -136,13 +135,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, span := s.o.Tracer.Begin(r.Context(), "web")
 	c := &call{server: s, ctx: ctx, r: r, id: exchange.NewID(), share: s.budget.Share(), host: hostOf(r)}
 	c.w = &exchange.Answer{ResponseWriter: w}
-	c.w.Before = func() {
-		if c.site != nil {
-			for _, h := range cors.Headers(c.site.Bucket.Config, r) {
-				w.Header().Set(h.Name, h.Value)
-			}
-		}
-	}
+	c.w.Before = func() { c.addCORSHeaders(w.Header()) }
 	w.Header().Set("X-Request-Id", c.id)
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -177,7 +170,7 @@ func (c *call) serve() (err error) {
 	if c.r.URL.Path == DeployPath {
 		return c.deploy()
 	}
-	if c.r.Method != http.MethodGet && c.r.Method != http.MethodHead {
+	if c.r.Method != http.MethodGet && c.r.Method != http.MethodHead && !isPreflight(c.r) {
 		c.w.Header().Set("Allow", "GET, HEAD")
 		return c.page(http.StatusMethodNotAllowed, "This address only shows pages", "It takes nothing in.")
 	}
@@ -220,6 +213,9 @@ func (c *call) attempt() error {
 	}
 	if reason := cmp.Or(c.place.Frozen, c.site.Frozen); reason != "" {
 		return c.page(http.StatusForbidden, "This site is not shown", "The operators of this server have closed it: "+reason)
+	}
+	if isPreflight(c.r) {
+		return c.answerPreflight()
 	}
 	if c.site.Password != "" {
 		if opened, err := c.opened(); !opened {

@@ -54,7 +54,7 @@ func ParseHeaders(text []byte) (*Headers, error) {
 			if strings.ContainsAny(line, " \t") && Restricts(HeadersFile, []byte(line)) {
 				return errors.New("Basic-Auth needs a line of its own, indented below its path")
 			}
-			h.rules = append(h.rules, headerRule{path: newPattern(line), lockedPath: newPattern(lockedForm(line))})
+			h.rules = append(h.rules, headerRule{path: newPattern(line, unescape), lockedPath: newLockedPattern(line)})
 			return nil
 		case len(h.rules) == 0:
 			return errors.New("a header needs the path that it is for in a line above it")

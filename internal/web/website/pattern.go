@@ -28,31 +28,45 @@ type pattern struct {
 
 var placeholder = regexp.MustCompile(`/:[A-Za-z_][A-Za-z0-9_]*|\*`)
 
-// newPattern reads a pattern. One that ends with "/*" stands for the directory itself, too.
-func newPattern(text string) pattern {
+var percentEscape = regexp.MustCompile(`%[0-9A-Fa-f]{2}`)
+
+// unescape decodes the percent escapes in a rule. A "%" that begins none stands for itself.
+func unescape(text string) string {
+	return percentEscape.ReplaceAllStringFunc(text, func(escape string) string {
+		decoded, _ := url.PathUnescape(escape) // it is well-formed
+		return decoded
+	})
+}
+
+// newPattern reads a pattern for decoded paths. One that ends with "/*" stands for the directory itself, too. decode is
+// applied to the text between the placeholders, so that "%2A" is a star and no wildcard.
+func newPattern(text string, decode func(string) string) pattern {
 	first := placeholder.FindStringIndex(text)
 	if first == nil {
-		return pattern{prefix: text}
+		return pattern{prefix: decode(text)}
 	}
-	p := pattern{prefix: strings.TrimSuffix(text[:first[0]], "/")}
-	text = text[len(p.prefix):]
+	prefix := strings.TrimSuffix(text[:first[0]], "/")
+	p := pattern{prefix: decode(prefix)}
+	text = text[len(prefix):]
+	// Package regexp refuses bytes that are not UTF-8 in an expression, and reads each as U+FFFD in a path.
+	quote := func(literal string) string { return regexp.QuoteMeta(string([]rune(decode(literal)))) }
 	var rest strings.Builder
 	rest.WriteString("(?s)^")
 	for {
 		at := placeholder.FindStringIndex(text)
 		switch {
 		case at == nil:
-			rest.WriteString(regexp.QuoteMeta(text) + "$")
+			rest.WriteString(quote(text) + "$")
 			p.rest = regexp.MustCompile(rest.String())
 			return p
 		case text == "/*":
 			rest.WriteString("(?:/(.*))?")
 			p.names = append(p.names, "splat")
 		case text[at[0]] == '*':
-			rest.WriteString(regexp.QuoteMeta(text[:at[0]]) + "(.*)")
+			rest.WriteString(quote(text[:at[0]]) + "(.*)")
 			p.names = append(p.names, "splat")
 		default:
-			rest.WriteString(regexp.QuoteMeta(text[:at[0]]) + "/([^/]+)")
+			rest.WriteString(quote(text[:at[0]]) + "/([^/]+)")
 			p.names = append(p.names, text[at[0]+2:at[1]])
 		}
 		text = text[at[1]:]

@@ -4,11 +4,12 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"errors"
-	"net/url"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
+
+	"golang.org/x/text/unicode/norm"
 )
 
 // basicAuthHeader is no header but Netlify's directive that locks a path: "Basic-Auth: name:password other:secret".
@@ -63,18 +64,19 @@ func (h *Headers) HasLocks() bool {
 	return slices.ContainsFunc(h.rules, func(r headerRule) bool { return r.lock != nil })
 }
 
-// lockedForm is the path of a rule as a lock compares it: decoded, in lower case, and without a final "/".
-func lockedForm(rulePath string) string {
-	if decoded, err := url.PathUnescape(rulePath); err == nil {
-		rulePath = decoded
-	}
-	return trimSlash(strings.ToLower(rulePath))
+// lockedForm is a decoded path as a lock compares it: in lower case and without a final "/", as at Netlify, and in
+// Unicode's form C, since macOS spells accents in file names differently from an editor.
+func lockedForm(decoded string) string { return trimSlash(strings.ToLower(norm.NFC.String(decoded))) }
+
+// newLockedPattern decodes the whole path before it looks for placeholders: an escaped star locks more, never less.
+func newLockedPattern(rulePath string) pattern {
+	return newPattern(lockedForm(unescape(rulePath)), func(literal string) string { return literal })
 }
 
-// matchesAny ignores case and a final "/", as Netlify does. The pattern is in lower case.
+// matchesAny is for a pattern from newLockedPattern.
 func (p *pattern) matchesAny(paths []string) bool {
 	return slices.ContainsFunc(paths, func(one string) bool {
-		_, ok := p.match(trimSlash(strings.ToLower(one)))
+		_, ok := p.match(lockedForm(one))
 		return ok
 	})
 }

@@ -1,6 +1,7 @@
 package website
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"regexp"
@@ -109,14 +110,14 @@ func parseLine(words []string) (l line, err error) {
 		return l, fmt.Errorf("%q is no path: a rule is \"/old /new 301\", and paths begin with '/'", from)
 	}
 	if u, err := url.Parse(from); err == nil && u.Host != "" {
-		l.host, from = strings.ToLower(u.Hostname()), "/"+strings.TrimPrefix(u.Path, "/")
+		l.host, from = strings.ToLower(u.Hostname()), "/"+strings.TrimPrefix(cmp.Or(u.RawPath, u.EscapedPath()), "/")
 	}
-	l.from = newPattern(trimSlash(from))
+	l.from = newPattern(trimSlash(from), unescape)
 	for len(words) > 0 && !isTarget(words[0]) && strings.Contains(words[0], "=") && !conditionWord.MatchString(words[0]) {
 		key, value, _ := strings.Cut(words[0], "=")
-		p := param{key: key, value: value}
+		p := param{key: unescape(key), value: unescape(value)}
 		if name, ok := strings.CutPrefix(value, ":"); ok {
-			p = param{key: key, name: name}
+			p = param{key: p.key, name: name}
 		}
 		l.params, words = append(l.params, p), words[1:]
 	}
@@ -173,7 +174,7 @@ func (r *Redirects) Match(v *Visit, forced bool) (m Match, ok bool) {
 		}
 		m = Match{Status: l.status}
 		if !l.redirects() {
-			m.Path = fill(l.to, values, false)
+			m.Path = fill(unescape(l.to), values, false)
 			return m, true
 		}
 		m.Location = fill(l.to, values, true)
