@@ -63,7 +63,7 @@ var (
 	})
 	OpAddRoute = declare[NewRoute, Route](siteSection, Endpoint{
 		Name: "AddRoute", Method: "POST", Path: "/v1/routes",
-		Summary:    "Add a reverse proxy route for a host name.",
+		Summary:    "Add a reverse proxy route for a host name, or for a path prefix of one.",
 		Permission: access.AdminManageSettings, Audit: audit.RouteSet,
 	})
 	OpRoute = declare[NoBody, Route](siteSection, Endpoint{

@@ -7,7 +7,7 @@ type RouteList struct {
 
 // NewRoute makes a route.
 type NewRoute struct {
-	Host string `json:"host"`
+	Host string `json:"host"` // may end with a path prefix, as in example.org/_matrix
 	RouteChange
 }
 

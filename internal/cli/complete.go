@@ -82,7 +82,7 @@ var kinds = map[string]func(ctx context.Context, c *adminclient.Client, beginnin
 	"HOST": func(ctx context.Context, c *adminclient.Client, _ string) (names []string, err error) {
 		routes, err := c.Routes(ctx)
 		for _, r := range routes {
-			names = append(names, r.Host+"\t"+r.Backends[0].URL)
+			names = append(names, r.Name()+"\t"+r.Backends[0].URL)
 		}
 		return names, err
 	},

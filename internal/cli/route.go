@@ -81,10 +81,14 @@ func (a *app) routeAddCommand() *cobra.Command {
 		Long: `Make every node a reverse proxy for a host name, in front of an application such
 as a chat or wiki. If the upstream is reachable in one zone only, nodes in other
 zones forward through that zone's nodes. *.example.org matches direct subdomains
-that have no route of their own.`,
+that have no route of their own.
+
+NAME may end with a path prefix. Such a route takes only the requests below that
+path, and leaves the others to the site or the route that has the host name.`,
 		Example: "  grange route add chat.example.org --to http://10.0.0.5:8008 --zone berlin\n" +
 			"  grange route add wiki.example.org --to http://10.0.0.6:3000 --zone berlin --to http://10.1.0.6:3000 " +
 			"--zone lyon\n" +
+			"  grange route add example.org/_matrix --to http://10.0.0.5:8008 --zone berlin\n" +
 			"  grange route add notes.example.org --to http://127.0.0.1:8080 --login choir --login board",
 	}
 	given := routeFlags(c.Flags(), &n.RouteChange)
@@ -138,6 +142,9 @@ func (a *app) showRoute(ctx context.Context, c *adminclient.Client, host string)
 	}
 	return a.show(r, func(w io.Writer) {
 		fmt.Fprintf(w, "host\t%s\n", r.Host)
+		if r.Path != "" {
+			fmt.Fprintf(w, "path\t%s\n", r.Path)
+		}
 		for _, b := range r.Backends {
 			fmt.Fprintf(w, "to\t%s\n", programLine(b))
 		}
@@ -187,7 +194,7 @@ func (a *app) routeListCommand() *cobra.Command {
 				fmt.Fprintln(w, "HOST\tTO\tZONE\tLOGIN\tHEALTH")
 				for _, r := range routes {
 					for _, b := range r.Backends {
-						fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", r.Host, b.URL, b.Zone, strings.Join(r.Login, ","), programHealth(b))
+						fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", r.Name(), b.URL, b.Zone, strings.Join(r.Login, ","), programHealth(b))
 					}
 				}
 			})

@@ -113,7 +113,7 @@ func newWorld(t *testing.T) *world {
 		},
 		Hosts: &auth.Hosts{
 			People: w.people, Pages: func() string { return w.site.URL }, Logger: slog.New(slog.DiscardHandler),
-			Route: func(host string) *programs.Route { return w.programs[host] },
+			Route: func(host, _ string) *programs.Route { return w.programs[host] },
 		},
 		People: w.people, Association: "The Barn", URL: w.site.URL, Now: w.now,
 		Browsers: &auth.Browsers{People: w.people, Trusted: func(netip.Addr) bool { return false }},

@@ -128,6 +128,17 @@ func (w *world) commandLine() *adminclient.Client {
 	return adminclient.As(w.api, access.Administrator, testActor)
 }
 
+func TestARouteWithAPathHasAPageOfItsOwn(t *testing.T) {
+	b := newWorld(t).browser().logIn("ada")
+	const at = "/routes/example.org%2F_matrix"
+	b.want("add", b.post("/routes/new", "host", "example.org/_matrix", "backends", "http://192.0.2.7"), 200, "/routes",
+		`href="`+at+`"`)
+	if page := b.get(at); !strings.Contains(page.text, `action="`+at+`?do=delete"`) {
+		t.Errorf("got %s", page.text)
+	}
+	b.want("remove", b.post(at+"?do=delete", "confirm", "example.org/_matrix"), 200, "/routes", "Deleted.")
+}
+
 func TestABucketIsMadeLimitedAndDeletedInHerName(t *testing.T) {
 	w := newWorld(t)
 	b := w.browser().logIn("ada")

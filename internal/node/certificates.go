@@ -52,7 +52,7 @@ func (n *node) openCertificates() error {
 // hasName is nil for a name that visitors find something under: a site, or another program. Of the names that a route
 // with a star takes there is no end, so that only a certificate with a star serves them.
 func (n *node) hasName(ctx context.Context, host string) error {
-	if n.routes.Route(host) != nil || n.urls.IsAPIName(host) || n.isMailName(host) {
+	if n.routes.Route(host) != nil || n.routes.HasPathRoutes(host) || n.urls.IsAPIName(host) || n.isMailName(host) {
 		return nil
 	}
 	_, domain, _ := strings.Cut(host, ".")

@@ -82,15 +82,15 @@ func (n *node) readRoutes() {
 	n.routes.Set(all)
 }
 
-// routed passes requests on where their host has a route, and leaves the others to the sites.
+// routed passes requests on where their host or path has a route, and leaves the others to the sites.
 func (n *node) routed(sites http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return n.routes.ServePaths(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		program, ok := n.routes.Handler(r.Host)
 		if !ok || n.routeOf(r.Host) == nil {
 			program = sites
 		}
 		program.ServeHTTP(w, r)
-	})
+	}))
 }
 
 // routeOf is the route by which the requests for a host go to another program; nil: they do not.
@@ -109,10 +109,13 @@ func (n *node) routeOf(host string) *route.Route {
 	return r
 }
 
-// loginRoute is routeOf for a whole host name that somebody claims to come from.
-func (n *node) loginRoute(host string) *route.Route {
+// loginRoute is the route for a whole host name and a path that somebody claims to come from.
+func (n *node) loginRoute(host, escapedPath string) *route.Route {
 	if n.urls.OwnHost(host) { // which the front door looks at first, whatever a wildcard says
 		return nil
+	}
+	if r := n.routes.PathRoute(host, escapedPath); r != nil {
+		return r
 	}
 	return n.routeOf(host)
 }
@@ -152,7 +155,7 @@ func (n *node) addUpstreamHealth(ctx context.Context, all []health.Route) {
 	for _, r := range all {
 		for i := range r.Backends {
 			b := &r.Backends[i]
-			status, known := report.Status(r.Host, route.Backend{URL: b.URL, Zone: b.Zone})
+			status, known := report.Status(r.Name(), route.Backend{URL: b.URL, Zone: b.Zone})
 			if !known {
 				continue
 			}

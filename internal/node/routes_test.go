@@ -38,6 +38,54 @@ func TestTheFrontDoorLeadsToPrograms(t *testing.T) {
 	}
 }
 
+func TestASiteAndAProgramShareAName(t *testing.T) {
+	t.Parallel()
+	l := settings(t, t.TempDir(), "GRANGE_WEB_LISTEN=127.0.0.1:0", "GRANGE_CONSOLE_DOMAIN=members.example.net")
+	r := start(t, l)
+	c := r.client(t, l)
+	addRoute := func(name string) error {
+		program := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			io.WriteString(w, name+" got "+r.RequestURI)
+		}))
+		t.Cleanup(program.Close)
+		_, err := c.AddRoute(t.Context(), admin.NewRoute{Host: name, RouteChange: admin.RouteChange{
+			Backends: []admin.NewProgram{{URL: program.URL}},
+		}})
+		return err
+	}
+	must(t, addRoute("example.org/_matrix"))
+	_, err := c.CreateAccount(t.Context(), admin.NewAccount{Name: "board"})
+	must(t, err)
+	_, err = c.CreateSite(t.Context(), admin.NewSite{Name: "www", Account: "board", Domains: []string{"example.org"}})
+	must(t, err)
+	must(t, addRoute("example.org/_matrix/client/login"))
+	for _, taken := range []string{"example.org", "example.org/_matrix/", "members.example.net/_matrix"} {
+		if err := addRoute(taken); !errors.Is(err, &admin.Error{Code: admin.Exists}) {
+			t.Errorf("%s: got %v", taken, err)
+		}
+	}
+	for path, want := range map[string]string{
+		"/_matrix/event/a%2Fb": "example.org/_matrix got /_matrix/event/a%2Fb", "/_matrix2": "The site example.org has",
+		"/_matrix/client/login?a": "example.org/_matrix/client/login got", "/_matrix/../_synapse": "in several ways",
+	} {
+		get, err := http.NewRequestWithContext(t.Context(), http.MethodGet, r.Services["web"]+path, nil)
+		must(t, err)
+		get.Host = "example.org"
+		answer, err := http.DefaultClient.Do(get)
+		must(t, err)
+		text, err := io.ReadAll(answer.Body)
+		must(t, errors.Join(err, answer.Body.Close()))
+		if !strings.Contains(string(text), want) {
+			t.Errorf("%s: got %d %q, want %q", path, answer.StatusCode, text, want)
+		}
+	}
+	must(t, c.RemoveRoute(t.Context(), "example.org/_matrix/client/login"))
+	left, err := c.Routes(t.Context())
+	if err != nil || len(left) != 1 || left[0].Path != "/_matrix" || left[0].Backends[0].State != admin.ProgramAnswers {
+		t.Errorf("got %+v, %v", left, err)
+	}
+}
+
 func TestARouteToNobodyIsAProblem(t *testing.T) {
 	t.Parallel()
 	l := settings(t, t.TempDir())

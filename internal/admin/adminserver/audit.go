@@ -34,7 +34,7 @@ func (s *Server) runAudited(rt route, r *http.Request) (any, error) {
 	case admin.AlertTarget:
 		entry.Name = result.Name
 	case admin.Route:
-		entry.Name = result.Host
+		entry.Name = result.Name()
 	case admin.WaitingNode:
 		entry.Name = health.Called(result.Name, result.ID)
 		entry.Detail = result.ID

@@ -29,7 +29,10 @@ func (s *Server) dns(r *http.Request) (admin.DNS, error) {
 		return admin.DNS{}, err
 	}
 	for _, one := range routes {
-		d.Names = append(d.Names, admin.DNSName{Name: one.Host, For: "another program"})
+		isListed := func(listed admin.DNSName) bool { return listed.Name == one.Host }
+		if one.Path == "" || !slices.ContainsFunc(d.Names, isListed) {
+			d.Names = append(d.Names, admin.DNSName{Name: one.Host, For: "another program"})
+		}
 	}
 	if s.o.DNSServices != nil {
 		if d.Services, err = s.o.DNSServices(r.Context()); err != nil {

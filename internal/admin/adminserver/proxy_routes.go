@@ -19,7 +19,7 @@ import (
 const SiteDomains = "domain/"
 
 func toRoute(r *programs.Route) admin.Route {
-	out := admin.Route{Host: r.Host, Health: r.Health, AnyCertificate: r.AnyCertificate, Login: r.Login}
+	out := admin.Route{Host: r.Host, Path: r.Path, Health: r.Health, AnyCertificate: r.AnyCertificate, Login: r.Login}
 	for _, b := range r.Backends {
 		out.Backends = append(out.Backends, admin.Program{URL: b.URL, Zone: b.Zone, State: admin.ProgramUnknown})
 	}
@@ -55,16 +55,16 @@ func (s *Server) listRoutes(r *http.Request) (admin.RouteList, error) {
 
 // findRoute looks up the route that a request names.
 func (s *Server) findRoute(r *http.Request) (v catalog.View, found *programs.Route, revision uint64, err error) {
-	host, err := programs.ParseHost(r.PathValue("host"))
+	host, path, err := programs.ParseName(r.PathValue("host"))
 	if err != nil {
 		return v, nil, 0, badRoute(err)
 	}
 	if v, err = s.o.Catalog.Read(r.Context()); err != nil {
 		return v, nil, 0, err
 	}
-	setting, err := v.Setting(programs.Setting(host))
+	setting, err := v.Setting(programs.Setting(host + path))
 	if errors.Is(err, catalog.ErrNotFound) {
-		return v, nil, 0, &admin.Error{Code: admin.NotFound, Message: "there is no route for " + host}
+		return v, nil, 0, &admin.Error{Code: admin.NotFound, Message: "there is no route for " + host + path}
 	}
 	if err != nil {
 		return v, nil, 0, err
@@ -84,7 +84,7 @@ func (s *Server) getRoute(r *http.Request) (admin.Route, error) {
 }
 
 func (s *Server) addRoute(r *http.Request, n admin.NewRoute) (admin.Route, error) {
-	host, err := programs.ParseHost(n.Host)
+	host, path, err := programs.ParseName(n.Host)
 	if err != nil {
 		return admin.Route{}, badRoute(err)
 	}
@@ -98,6 +98,9 @@ func (s *Server) addRoute(r *http.Request, n admin.NewRoute) (admin.Route, error
 		return admin.Route{}, err
 	}
 	claim := hostname.Claim{Holder: hostname.Holder{Name: host, Use: hostname.Route}, Privileged: true}
+	if path != "" {
+		claim.Use = hostname.PathRoute
+	}
 	_, err = s.o.Hostnames.Check(v, claim)
 	if taken, ok := errors.AsType[*hostname.TakenError](err); ok {
 		return admin.Route{}, &admin.Error{
@@ -107,10 +110,10 @@ func (s *Server) addRoute(r *http.Request, n admin.NewRoute) (admin.Route, error
 	if err != nil {
 		return admin.Route{}, err
 	}
-	answer, err := s.storeRoute(r.Context(), v, &programs.Route{Host: host}, n.RouteChange, 0)
+	answer, err := s.storeRoute(r.Context(), v, &programs.Route{Host: host, Path: path}, n.RouteChange, 0)
 	if errors.Is(err, catalog.ErrConflict) {
 		return admin.Route{}, &admin.Error{
-			Code: admin.Exists, Message: "there is a route for " + host + " already: change that one",
+			Code: admin.Exists, Message: "there is a route for " + host + path + " already: change that one",
 		}
 	}
 	return answer, err
@@ -162,8 +165,13 @@ func (s *Server) storeRoute(
 			return admin.Route{}, err
 		}
 	}
+	if to.Path != "" {
+		if err := s.o.Catalog.Allow(ctx, format.Five); err != nil {
+			return admin.Route{}, err
+		}
+	}
 	_, err := s.o.Catalog.SetSetting(ctx, catalog.SettingChange{
-		Name: programs.Setting(to.Host), Value: to.Encode(), Expected: &revision,
+		Name: programs.Setting(to.Name()), Value: to.Encode(), Expected: &revision,
 	})
 	if err != nil {
 		return admin.Route{}, err
@@ -202,7 +210,7 @@ func (s *Server) removeRoute(r *http.Request) error {
 		return err
 	}
 	_, err = s.o.Catalog.SetSetting(r.Context(), catalog.SettingChange{
-		Name: programs.Setting(found.Host), Expected: &revision,
+		Name: programs.Setting(found.Name()), Expected: &revision,
 	})
 	return err
 }

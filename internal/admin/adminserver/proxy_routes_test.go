@@ -120,6 +120,16 @@ type early struct{ Catalog }
 
 func (early) Allow(_ context.Context, needs uint32) error { return format.Check(format.Two, needs) }
 
+func TestARouteWithAPathWaitsForTheUpgrade(t *testing.T) {
+	w := newWorld(t, func(o *Options) { o.Catalog = early{o.Catalog} })
+	_, err := w.client.AddRoute(t.Context(), admin.NewRoute{
+		Host: "example.org/_matrix", RouteChange: to(admin.NewProgram{URL: "http://192.0.2.7"}),
+	})
+	if !errors.Is(err, &admin.Error{Code: admin.InUse}) {
+		t.Errorf("got %v", err)
+	}
+}
+
 func second[T any](_ T, err error) error { return err }
 
 func TestAHostHasOneOwner(t *testing.T) {

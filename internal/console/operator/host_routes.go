@@ -1,20 +1,25 @@
 package operator
 
 import (
+	"cmp"
 	"strings"
 
 	"grange/internal/admin"
 )
 
 type hostRoutesPage struct {
-	Routes       []admin.Route
+	Routes       []hostRoutePage
 	Certificates []admin.Certificate
 }
 
-func showHostRoutes(c *request) (err error) {
-	var p hostRoutesPage
-	if p.Routes, err = c.admin().Routes(c.Ctx); err != nil {
+func showHostRoutes(c *request) error {
+	routes, err := c.admin().Routes(c.Ctx)
+	if err != nil {
 		return err
+	}
+	var p hostRoutesPage
+	for _, r := range routes {
+		p.Routes = append(p.Routes, hostRoutePage{Route: r})
 	}
 	if p.Certificates, err = c.admin().Certificates(c.Ctx); err != nil {
 		return err
@@ -25,6 +30,11 @@ func showHostRoutes(c *request) (err error) {
 type hostRoutePage struct {
 	admin.Route
 	Lines string // one for each backend: its URL, and its zone if it has one
+}
+
+// URL is the path of the page. The route's name is one segment of it.
+func (p hostRoutePage) URL() string {
+	return "/routes/" + cmp.Or(strings.ReplaceAll(p.Name(), "/", "%2F"), "new")
 }
 
 func showHostRoute(c *request) (err error) {

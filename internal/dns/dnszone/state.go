@@ -162,7 +162,8 @@ func (s *state) addHosts(v catalog.View, profiles []Profile) error {
 		s.issuer = issuers[0]
 	}
 	err := v.EachSetting(route.Settings, func(setting catalog.Setting) error {
-		web = append(web, strings.TrimPrefix(setting.Name, route.Settings))
+		host, _ := route.SplitSetting(setting.Name)
+		web = append(web, host)
 		return nil
 	})
 	if err != nil {

@@ -28,8 +28,8 @@ type Hosts struct {
 	People *people.People
 	// Pages is where people log in, such as https://example.org; "": this node does not know.
 	Pages func() string
-	// Route is the one by which the front door leads the requests for a host to a program; nil: it does not.
-	Route  func(host string) *route.Route
+	// Route is the one by which the front door leads a request to a program; nil: it does not.
+	Route  func(host, escapedPath string) *route.Route
 	Logger *slog.Logger
 }
 
@@ -44,7 +44,7 @@ const (
 	// PassPath is where the pages for people lead on to hosts.
 	PassPath = "/pass"
 	// ticketPath is where hosts take tickets.
-	ticketPath = "/.well-known/grange/login"
+	ticketPath = route.TicketPath
 
 	hostCookie    = "grange-host"
 	browserCookie = "grange-browser" // says that it is the browser that asked for the login
@@ -100,9 +100,9 @@ func (h *Hosts) SignIn(w http.ResponseWriter, r *http.Request, to *route.Route) 
 			},
 		}, 0
 	case errors.Is(err, people.ErrRefused):
-		return nil, h.askLogin(w, r, http.StatusUnauthorized)
+		return nil, h.askLogin(w, r, to, http.StatusUnauthorized)
 	case errors.Is(err, ErrNotAdmitted):
-		return nil, h.askLogin(w, r, http.StatusForbidden)
+		return nil, h.askLogin(w, r, to, http.StatusForbidden)
 	default:
 		return nil, h.fail(w, r, err)
 	}
@@ -120,7 +120,7 @@ func (h *Hosts) session(ctx context.Context, host, token string, to *route.Route
 // state of the catalog as the groups: this node may not have heard yet that a group was taken from it.
 func admits(to *route.Route) func(v catalog.View, groups []string) error {
 	return func(v catalog.View, groups []string) error {
-		setting, err := v.Setting(route.Setting(to.Host))
+		setting, err := v.Setting(route.Setting(to.Name()))
 		if errors.Is(err, catalog.ErrNotFound) {
 			return ErrNotAdmitted // it was removed just now
 		}
@@ -140,7 +140,7 @@ func admits(to *route.Route) func(v catalog.View, groups []string) error {
 
 // askLogin leads a browser that wants a page to the login, which also says why somebody may not have it. Scripts and
 // other programs get a status: they would take the login page for their answer.
-func (h *Hosts) askLogin(w http.ResponseWriter, r *http.Request, status int) int {
+func (h *Hosts) askLogin(w http.ResponseWriter, r *http.Request, target *route.Route, status int) int {
 	pages := h.Pages()
 	if pages == "" {
 		return say(w, http.StatusServiceUnavailable, "This node does not know where people log in: set console.domain.")
@@ -160,6 +160,8 @@ func (h *Hosts) askLogin(w http.ResponseWriter, r *http.Request, status int) int
 	to := scheme + "://" + r.Host
 	if uri := r.URL.RequestURI(); len(uri) <= pageMax {
 		to += uri
+	} else {
+		to += target.Path
 	}
 	return lead(w, pages+PassPath+"?"+url.Values{"to": {to}, "browser": {browserMark(browser)}}.Encode())
 }
@@ -210,7 +212,7 @@ func (h *Hosts) Lead(ctx context.Context, one *people.Session, page, browser str
 	if err != nil || strings.HasPrefix(host, "*") {
 		return "", ErrNoHost
 	}
-	to := h.Route(host)
+	to := h.Route(host, u.EscapedPath())
 	if to == nil || len(to.Login) == 0 {
 		return "", ErrNoHost
 	}

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -64,7 +65,9 @@ func newStreet(t testing.TB) *street {
 	s.must(s.people.Join(t.Context(), operator, s.ada.ID, s.choir.ID, false))
 	s.hosts = &Hosts{
 		People: s.people, Pages: func() string { return pages }, Logger: slog.New(slog.DiscardHandler),
-		Route: func(host string) *route.Route { return s.front.Route(host) },
+		Route: func(host, path string) *route.Route {
+			return cmp.Or(s.front.PathRoute(host, path), s.front.Route(host))
+		},
 	}
 	s.front = proxy.New(proxy.Options{
 		SignIn: s.hosts.SignIn, Recheck: 20 * time.Millisecond,
@@ -94,7 +97,7 @@ func newStreet(t testing.TB) *street {
 func (s *street) set(all ...*route.Route) {
 	for _, r := range all {
 		_, err := s.parts.Catalog.SetSetting(s.Context(), catalog.SettingChange{
-			Name: route.Setting(r.Host), Value: r.Encode(),
+			Name: route.Setting(r.Name()), Value: r.Encode(),
 		})
 		s.must(err)
 	}
@@ -136,7 +139,7 @@ func (b *browser) ask(method, address string, headers ...string) *httptest.Respo
 	}
 	w := httptest.NewRecorder()
 	h, _ := b.front.Handler(r.Host)
-	h.ServeHTTP(w, r)
+	b.front.ServePaths(h).ServeHTTP(w, r)
 	for _, c := range w.Result().Cookies() {
 		if !strings.HasPrefix(c.Name, "__Host-") || !c.Secure || !c.HttpOnly || c.SameSite != http.SameSiteLaxMode ||
 			c.Path != "/" || c.Domain != "" {
@@ -187,6 +190,29 @@ func TestAProgramLearnsWhoHasLoggedIn(t *testing.T) {
 	b.want("ada at a program that asks nobody", plain, 200, ";;;;;")
 	b.cookies[wiki+" theme"] = "dark"
 	b.want("a cookie of the program", wiki, 200, "ada;Ms ada;ada@example.org;choir;theme=dark;")
+}
+
+func TestALoginForOnePathHoldsUnderEverySpelling(t *testing.T) {
+	s := newStreet(t)
+	open := s.front.Route(plain)
+	s.set(open, &route.Route{Host: plain, Path: "/a", Backends: open.Backends, Login: []string{"choir"}},
+		&route.Route{Host: plain, Path: "/board", Backends: open.Backends, Login: []string{"board"}})
+	b := s.logIn("ada")
+	for path, want := range map[string]int{"/": 200, "/ab": 200, "/a": 302, "/%61/x": 302, "//a": 400, "/x/../a": 400} {
+		if got := b.ask("GET", "https://"+plain+path).Code; got != want {
+			t.Errorf("%s without a login: got %d, want %d", path, got, want)
+		}
+	}
+	if _, err := b.pass(b.ask("GET", "https://"+plain+"/a/"+strings.Repeat("x", pageMax))); err != nil {
+		t.Errorf("a long address: %v", err)
+	}
+	b.enter(plain).want("the open part learns nothing of her", plain, 200, ";;;;;")
+	if got := b.ask("GET", "https://"+plain+"/a").Body.String(); got != adaAtWiki {
+		t.Errorf("her group's path: got %q", got)
+	}
+	if _, err := b.pass(b.ask("GET", "https://"+plain+"/board")); !errors.Is(err, ErrNotAdmitted) {
+		t.Errorf("another group's path: got %v", err)
+	}
 }
 
 func TestOnlyPagesLeadToTheLogin(t *testing.T) {

@@ -38,11 +38,13 @@ const (
 const (
 	formatOpen  = 1
 	formatLogin = 2
+	formatPath  = 3 // with or without a login
 )
 
-// Route is a host whose requests are passed on to a program.
+// Route is a host, or a path prefix of one, whose requests are passed on to a program.
 type Route struct {
 	Host string `json:"-"` // as ParseHost gives it
+	Path string `json:"-"` // as ParseName gives it; empty: the whole host
 	// Backends are where the program runs, one or several that stand in for each other. Of those that are equally near
 	// the first that lives is asked.
 	Backends []Backend `json:"backends"`
@@ -117,8 +119,8 @@ func (b Backend) Indoors() bool {
 	return i < 0 || slices.Contains([]string{"local", "localhost", "lan", "home", "internal", "arpa"}, host[i+1:])
 }
 
-// Setting is the name of the catalog's setting that holds the route of a host.
-func Setting(host string) string { return settings + host }
+// Setting is the name of the catalog's setting that holds a route. name is as Route.Name gives it.
+func Setting(name string) string { return settings + name }
 
 // Settings begins the names of all such settings.
 const Settings = settings
@@ -135,6 +137,9 @@ func (r *Route) Encode() []byte {
 	if len(r.Login) > 0 {
 		format = formatLogin
 	}
+	if r.Path != "" {
+		format = formatPath
+	}
 	text, err := json.Marshal(stored{format, *r})
 	if err != nil {
 		panic(fmt.Sprintf("route: encode: %v", err)) // nothing in it can fail
@@ -148,10 +153,10 @@ func Decode(setting string, text []byte) (*Route, error) {
 	if err := json.Unmarshal(text, &s); err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrStored, setting, err)
 	}
-	if s.Format != formatOpen && s.Format != formatLogin {
-		return nil, fmt.Errorf("%w: %s: format %d, this program knows %d", ErrStored, setting, s.Format, formatLogin)
+	if s.Format < formatOpen || s.Format > formatPath {
+		return nil, fmt.Errorf("%w: %s: format %d, this program knows %d", ErrStored, setting, s.Format, formatPath)
 	}
-	s.Host = strings.TrimPrefix(setting, settings)
+	s.Host, s.Path = SplitSetting(setting)
 	return &s.Route, nil
 }
 

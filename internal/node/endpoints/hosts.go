@@ -108,7 +108,11 @@ func routeHolders(v catalog.View, name string) (all []hostname.Holder, _ error) 
 			return nil, err
 		}
 	}
-	return all, nil
+	err := v.EachSetting(route.Setting(name+"/"), func(catalog.Setting) error {
+		all = append(all, hostname.Holder{Name: name, Use: hostname.PathRoute})
+		return nil
+	})
+	return all, err
 }
 
 // IsAPIName tells whether a name is that of an API or the console. Buckets by name have a wildcard certificate, or

@@ -8,7 +8,9 @@ import (
 
 // Route is a host whose requests every node passes on to another program.
 type Route struct {
-	Host     string    `json:"host"`
+	Host string `json:"host"`
+	// Path is the prefix to which the route is limited, such as /_matrix; empty: it takes the whole host.
+	Path     string    `json:"path,omitempty"`
 	Backends []Program `json:"backends"`
 	// Health is the path that the programs answer when they are well; empty: they have to take connections.
 	Health string `json:"health,omitempty"`
@@ -18,6 +20,9 @@ type Route struct {
 	// requests pass without a login.
 	Login []string `json:"login,omitempty"`
 }
+
+// Name is the host and the path, by which operations name the route.
+func (r Route) Name() string { return r.Host + r.Path }
 
 // Program is where a program runs, and how it is.
 type Program struct {
@@ -49,8 +54,8 @@ func CheckRoutes(routes []Route) (all []Finding) {
 			}
 		}
 		if len(why) == len(r.Backends) {
-			all = append(all, Found(Degraded, "route-down", r.Host, strings.Join(why, "; ")).About(r.Host).
-				Advise("do.start-program", r.Host))
+			all = append(all, Found(Degraded, "route-down", r.Name(), strings.Join(why, "; ")).About(r.Name()).
+				Advise("do.start-program", r.Name()))
 		}
 	}
 	return all

@@ -19,6 +19,7 @@ type Use string
 const (
 	Service    Use = "a name of this cluster itself" // the console, DAV, S3 or K2V
 	Route      Use = "the host of a route"
+	PathRoute  Use = "the host of a route with a path" // which a site or a route for the whole host may share
 	Site       Use = "the domain of a site"
 	Wildcard   Use = "covered by a route"
 	MailServer Use = "a name of the mail server"
@@ -118,7 +119,7 @@ func (c Claim) conflictsWith(h Holder) bool {
 		return h.Account == id.Account{}
 	case h.Use == c.Use:
 		return false
-	case h.Use.servesHTTP() && c.Use.servesHTTP():
+	case h.Use.servesHTTP() && c.Use.servesHTTP(), h.Use == Service && c.Use == PathRoute:
 		return true
 	default:
 		return !c.Privileged && h.Account != c.Account

@@ -38,7 +38,7 @@ func (p *Proxy) Run(ctx context.Context) error {
 			return (b.Zone != "" || used) && (age >= askEvery || s.Err != nil && age >= askSickEvery)
 		})
 		var ticks <-chan time.Time
-		if len(*p.routes.Load()) > 0 {
+		if len(p.routes.Load().byName) > 0 {
 			ticks = tick.C
 		}
 		select {
@@ -70,7 +70,7 @@ func (p *Proxy) askAll(ctx context.Context, due func(*backend, State) bool) {
 
 // Health is how a program is.
 type Health struct {
-	Host string
+	Host string // with the route's path
 	route.Backend
 	State
 }
@@ -86,7 +86,7 @@ func (p *Proxy) Known() (all []Health) {
 	for _, s := range p.all() {
 		for _, b := range s.backends {
 			if known := b.state(); b.near() && !known.Asked.IsZero() {
-				all = append(all, Health{s.Host, b.Backend, known})
+				all = append(all, Health{s.Name(), b.Backend, known})
 			}
 		}
 	}

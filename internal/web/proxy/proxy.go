@@ -70,7 +70,7 @@ type Options struct {
 // Answer is what became of a request.
 type Answer struct {
 	ID     string // as error pages show it
-	Route  string // its host, with "*." if it has that
+	Route  string // its host, with "*." if it has that, and its path
 	Status int    // statusGone when the client left before there was one
 	Took   time.Duration
 	Err    error // why the program did not answer; nil if it did
@@ -82,9 +82,9 @@ const statusGone = 499
 // Proxy passes requests on. Make it with New. Its methods may be called concurrently.
 type Proxy struct {
 	o       Options
-	routes  atomic.Pointer[map[string]*served] // by host
-	set     sync.Mutex                         // held by Set
-	changed chan struct{}                      // holds a token after Set
+	routes  atomic.Pointer[routeTable]
+	set     sync.Mutex    // held by Set
+	changed chan struct{} // holds a token after Set
 	places  places
 	buffers buffers
 	leaving context.Context //nolint:containedctx // over after Drain
@@ -95,7 +95,7 @@ type Proxy struct {
 func New(o Options) *Proxy {
 	p := &Proxy{o: o, changed: make(chan struct{}, 1)}
 	p.leaving, p.drain = context.WithCancel(context.Background())
-	p.routes.Store(&map[string]*served{})
+	p.routes.Store(new(routeTable))
 	if p.o.Zone == nil {
 		p.o.Zone = func() string { return "" }
 	}
@@ -133,17 +133,21 @@ func New(o Options) *Proxy {
 func (p *Proxy) Set(routes []*route.Route) {
 	p.set.Lock()
 	defer p.set.Unlock()
-	before, now := *p.routes.Load(), make(map[string]*served, len(routes))
+	before, now := p.routes.Load().byName, make(map[string]*served, len(routes))
+	pathRoutes := make(map[string][]*route.Route)
 	for _, r := range routes {
-		s := before[r.Host]
+		s := before[r.Name()]
 		if s == nil || string(s.Encode()) != string(r.Encode()) {
 			s = newServed(p, r)
 		}
-		now[r.Host] = s
+		now[r.Name()] = s
+		if r.Path != "" {
+			pathRoutes[r.Host] = append(pathRoutes[r.Host], s.Route)
+		}
 	}
-	p.routes.Store(&now)
-	for host, s := range before {
-		if now[host] != s {
+	p.routes.Store(&routeTable{byName: now, pathRoutes: pathRoutes})
+	for name, s := range before {
+		if now[name] != s {
 			s.close()
 		}
 	}
@@ -155,7 +159,7 @@ func (p *Proxy) Set(routes []*route.Route) {
 
 // all are the routes by host.
 func (p *Proxy) all() []*served {
-	routes := *p.routes.Load()
+	routes := p.routes.Load().byName
 	sorted := make([]*served, 0, len(routes))
 	for _, host := range slices.Sorted(maps.Keys(routes)) {
 		sorted = append(sorted, routes[host])
@@ -163,19 +167,20 @@ func (p *Proxy) all() []*served {
 	return sorted
 }
 
-// Route is the route that is kept under this host; nil: none.
-func (p *Proxy) Route(host string) *route.Route {
-	if s := (*p.routes.Load())[host]; s != nil {
+// Route is the route that is kept under this name, which is a host or a host and a path; nil: none.
+func (p *Proxy) Route(name string) *route.Route {
+	if s := p.routes.Load().byName[name]; s != nil {
 		return s.Route
 	}
 	return nil
 }
 
 // Handler passes the requests for a host on, which is as in a request's Host header. ok is false where it has no route.
+// Routes with a path are left to ServePaths.
 func (p *Proxy) Handler(host string) (h http.Handler, ok bool) {
-	routes := *p.routes.Load()
+	routes := p.routes.Load().byName
 	for _, name := range route.Names(host) {
-		if s := routes[name]; s != nil {
+		if s := routes[name]; s != nil && s.Path == "" {
 			return s, true
 		}
 	}
@@ -210,7 +215,7 @@ func (s *served) close() {
 // ServeHTTP implements http.Handler.
 func (s *served) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	began := time.Now()
-	a := Answer{ID: rand.Text()[:16], Route: s.Host, Status: statusGone}
+	a := Answer{ID: rand.Text()[:16], Route: s.Name(), Status: statusGone}
 	defer func() { // also when the answer is cut short, by a panic
 		a.Took = time.Since(began)
 		s.p.o.Answered(a)

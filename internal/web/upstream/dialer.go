@@ -98,7 +98,7 @@ func (x *Router) dial(ctx context.Context, r *route.Route, b route.Backend) (net
 	}
 	nodes := x.o.Nodes(b.Zone)
 	for _, n := range nodes[:min(len(nodes), programWays)] {
-		c, err := x.through(ctx, n, r.Host, b)
+		c, err := x.through(ctx, n, r.Name(), b)
 		if err == nil {
 			return c, nil
 		}
@@ -274,7 +274,7 @@ func (x *Router) wanted(raw []byte) (b route.Backend, err error) {
 		return b, errNoProgram
 	}
 	for _, h := range x.Known() {
-		if h.Host == r.Host && h.Backend == r.Backends[i] && h.Err != nil && r.Health != "" {
+		if h.Host == r.Name() && h.Backend == r.Backends[i] && h.Err != nil && r.Health != "" {
 			return b, h.Err // it takes connections, and is not well
 		}
 	}
