@@ -40,7 +40,7 @@ func TestTheFrontDoorLeadsToPrograms(t *testing.T) {
 
 func TestASiteAndAProgramShareAName(t *testing.T) {
 	t.Parallel()
-	l := settings(t, t.TempDir(), "GRANGE_WEB_LISTEN=127.0.0.1:0", "GRANGE_CONSOLE_DOMAIN=members.example.net")
+	l := settings(t, t.TempDir(), "GRANGE_WEB_LISTEN=127.0.0.1:0", "GRANGE_S3_ROOT_DOMAINS=s3.example.net")
 	r := start(t, l)
 	c := r.client(t, l)
 	addRoute := func(name string) error {
@@ -59,7 +59,7 @@ func TestASiteAndAProgramShareAName(t *testing.T) {
 	_, err = c.CreateSite(t.Context(), admin.NewSite{Name: "www", Account: "board", Domains: []string{"example.org"}})
 	must(t, err)
 	must(t, addRoute("example.org/_matrix/client/login"))
-	for _, taken := range []string{"example.org", "example.org/_matrix/", "members.example.net/_matrix"} {
+	for _, taken := range []string{"example.org", "example.org/_matrix/", "s3.example.net/_matrix"} {
 		if err := addRoute(taken); !errors.Is(err, &admin.Error{Code: admin.Exists}) {
 			t.Errorf("%s: got %v", taken, err)
 		}

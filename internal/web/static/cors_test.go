@@ -10,8 +10,8 @@ import (
 
 func TestASiteAnswersCORSByItsBucketsRules(t *testing.T) {
 	w := newWorld(t)
-	w.create("data", map[string]string{"a.html": "open", "_headers": "/locked\n  Basic-Auth: ada:sesame\n"})
-	w.create("plain", map[string]string{"a.html": "open"})
+	w.create("data", map[string]string{"index.html": "open", "_headers": "/locked\n  Basic-Auth: ada:sesame\n"})
+	w.create("plain", map[string]string{"index.html": "open"})
 	b, err := w.parts.Store.Bucket(t.Context(), "data")
 	if err == nil {
 		err = w.parts.Store.SetDocument(t.Context(), b, cors.Document, []byte(`<CORSConfiguration><CORSRule>`+
@@ -46,7 +46,7 @@ func TestASiteAnswersCORSByItsBucketsRules(t *testing.T) {
 		}
 	}
 	for origin, want := range map[string]string{app: "[" + app + "]", "https://other.example.net": "[]"} {
-		h := w.get("data.localhost/a.html", "Origin: "+origin).Header
+		h := w.get("data.localhost/", "Origin: "+origin).Header
 		if got := fmt.Sprint(h["Access-Control-Allow-Origin"], h["Vary"]); got != want+" [Accept-Encoding Origin]" {
 			t.Errorf("GET from %s: got %s", origin, got)
 		}

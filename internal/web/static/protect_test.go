@@ -124,7 +124,8 @@ func TestARestrictionThatCannotBeHonouredRefusesTheDeployOrClosesTheSite(t *test
 func TestRulesMatchPercentEncodedPaths(t *testing.T) {
 	w := newWorld(t)
 	w.create("blog", map[string]string{
-		"a b.html": "spaced", "e\u0301te\u0301/x.html": "secret", "100%/é.html": "secret", "q%20r.html": "secret",
+		"index.html": "home",
+		"a b.html":   "spaced", "e\u0301te\u0301/x.html": "secret", "100%/é.html": "secret", "q%20r.html": "secret",
 		"_redirects": "/%C3%A9 /one 301\n/old%20news/:year/%c3%a0/* /:year/:splat 302\n/star%2A /two 301\n" +
 			"/show /a%20b.html 200\n/find q=%C3%A9 /three 301\nhttps://blog.localhost/50%2525 /four 301\n" +
 			"/*/caf%E9 /five 301\n/10% /six 301",
