@@ -65,6 +65,7 @@ func (n *node) openWebmail(internet *outbound.Network) {
 	size := int64(n.c.MailMessageSize)
 	importer := migrate.New(migrate.Options{
 		Spool: n.spool, MessageBytes: size, Now: n.clocks.NowOrLocal, Dial: internet.DialHost,
+		AllowFormat: n.catalog.Allow,
 		Secure: func(c net.Conn, host string) net.Conn {
 			return tls.Client(c, &tls.Config{MinVersion: tls.VersionTLS12, ServerName: host})
 		},

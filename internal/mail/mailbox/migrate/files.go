@@ -51,7 +51,7 @@ func (i *Importer) Files(ctx context.Context, m *mailbox.Mailbox, next func() (F
 	if err != nil || in.report.IsEmpty() {
 		return in.report, err
 	}
-	return in.report, in.report.save(ctx, m)
+	return in.report, i.saveReport(ctx, m, &in.report)
 }
 
 func (in *fileImport) importAll(ctx context.Context, next func() (File, error)) error {

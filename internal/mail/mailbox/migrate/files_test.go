@@ -5,6 +5,7 @@ import (
 	"archive/zip"
 	"bytes"
 	"compress/gzip"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/klauspost/compress/zstd"
 
+	"grange/internal/lib/format"
 	"grange/internal/mail/mailbox/migrate"
 )
 
@@ -240,6 +242,18 @@ func TestCompressedFilesAreUnpackedAndAllOthersAreNamed(t *testing.T) {
 		"unknown-format Maildir/cur/5:2,", "too-large Maildir/cur/6:2, large", "link Maildir/.Sent/cur/1:2,S",
 		"late-keywords Maildir/dovecot-keywords", "nested-archive old.zip", "outlook Outlook.pst", "unknown-format notes.txt")
 	w.wantNamed(report.Ignored, "no-mail Maildir/dovecot.index")
+}
+
+func TestTheReportIsNotStoredBeforeTheUpgradeIsFinished(t *testing.T) {
+	w := newWorld(t)
+	w.Importer = migrate.New(migrate.Options{
+		Spool: w.Spool, Now: w.Now,
+		AllowFormat: func(_ context.Context, needs uint32) error { return format.Check(format.Four, needs) },
+	})
+	w.wantNamed(w.mustTake("a.txt", "?").Skipped, "unknown-format a.txt")
+	if report, err := migrate.LastReport(t.Context(), w.bob); report != nil || err != nil {
+		t.Errorf("got %+v, %v", report, err)
+	}
 }
 
 func TestALongReportIsCutButCountsEverything(t *testing.T) {

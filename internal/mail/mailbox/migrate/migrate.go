@@ -38,6 +38,8 @@ type Options struct {
 	// Secure begins TLS, and checks the certificate of the host.
 	Secure func(c net.Conn, host string) net.Conn
 	Now    func() time.Time
+	// AllowFormat is catalog.Client.Allow. nil: the cluster has every format.
+	AllowFormat func(ctx context.Context, format uint32) error
 }
 
 // Importer may be used concurrently.

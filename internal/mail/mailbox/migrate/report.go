@@ -2,10 +2,12 @@ package migrate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
+	"grange/internal/lib/format"
 	"grange/internal/mail/mailbox"
 	"grange/internal/store/db"
 )
@@ -90,7 +92,17 @@ func (r *FileReport) add(item SkippedItem) {
 	list.encodedBytes += len(db.Encode(&item))
 }
 
-func (r *FileReport) save(ctx context.Context, m *mailbox.Mailbox) error {
+// saveReport keeps nothing while an upgrade can still be rolled back. The caller then has only the returned report.
+func (i *Importer) saveReport(ctx context.Context, m *mailbox.Mailbox, r *FileReport) error {
+	if i.o.AllowFormat != nil {
+		err := i.o.AllowFormat(ctx, format.Five)
+		if errors.Is(err, format.ErrNotYet) {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("read the cluster's format: %w", err)
+		}
+	}
 	err := m.ChangeDocument(ctx, reportDocument, func([]byte) ([]byte, error) { return db.Encode(r), nil })
 	if err != nil {
 		return fmt.Errorf("save the import's report: %w", err)
