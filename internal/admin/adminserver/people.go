@@ -291,7 +291,9 @@ func (s *Server) listGroups(r *http.Request) (admin.PeopleGroupList, error) {
 }
 
 func (s *Server) createGroup(r *http.Request, n admin.NewPeopleGroup) (admin.PeopleGroup, error) {
-	g, err := s.o.People.CreateGroup(r.Context(), operator(r), people.NewGroup(n))
+	g, err := s.o.People.CreateGroup(r.Context(), operator(r), people.NewGroup{
+		Name: n.Name, Title: n.Title, Description: n.Description, Account: n.Account,
+	})
 	if err != nil {
 		return admin.PeopleGroup{}, err
 	}
