@@ -50,6 +50,9 @@ func (f *folder) entries(uids []uint32) iter.Seq[*Entry] {
 // add gives an entry the next UID of a folder.
 func (t *tx) add(id FolderID, e Entry, flags flagSet) (Entry, error) {
 	f := t.editFolder(id)
+	if f.Imported != nil {
+		f.UIDNext = max(f.UIDNext, f.Imported.Reserved)
+	}
 	if f.UIDNext == math.MaxUint32 {
 		return e, ErrLimit
 	}

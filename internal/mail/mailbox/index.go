@@ -55,6 +55,8 @@ type folderRecord struct {
 	// RestoredName is the sealed name that a folder had in a backup, until its owner's login renames it. It needs
 	// format.Five.
 	RestoredName *label `json:"restored_name,omitempty"`
+	// Imported is set if the folder has adopted the UIDs of another server; see Importer. It needs format.Five.
+	Imported *importedUIDs `json:"imported,omitempty"`
 }
 
 // Counts are about the entries that are not expunged.
