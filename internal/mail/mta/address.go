@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
+	"grange/internal/lib/format"
 	"grange/internal/store/db"
 )
 
@@ -46,6 +48,9 @@ const (
 	addressesPerOwner = 500
 	// tlsReports is the local part at which we read the TLS reports of others.
 	tlsReports = "tls-reports"
+	// catchAll is the local part of the address that gets the mail for all unknown ones of its domain. It has no owner
+	// and only forwards, so nobody can write from it. It needs format 5.
+	catchAll = "*"
 )
 
 // isRole tells whether each domain has this local part (RFC 2142). It belongs to a task, so it can change hands.
@@ -206,7 +211,12 @@ func (m *MTA) AddThrowaway(ctx context.Context, by people.Actor, note string) (*
 
 func (m *MTA) addAddress(ctx context.Context, by people.Actor, a *Address) (*Address, error) {
 	p, _ := parsePath(a.Address)
-	if !localPart.MatchString(strings.ToLower(p.local)) || len(p.local) > 64 {
+	switch {
+	case p.local == catchAll && a.Owner != Owner{}:
+		return nil, people.TextInvalid.Errorf("a catch-all address has no owner: forward it to the address of one")
+	case p.local == catchAll && !m.o.People.HasFormat(format.Five):
+		return nil, fmt.Errorf("add a catch-all address: %w", format.ErrNotYet)
+	case p.local != catchAll && !localPart.MatchString(strings.ToLower(p.local)) || len(p.local) > 64:
 		return nil, people.EmailInvalid.Errorf(
 			"%q is no address that can be given: write it as ada@example.org, with letters, digits, dots and hyphens",
 			a.Address)

@@ -70,6 +70,8 @@ func (m *MTA) attempt(ctx context.Context, c *claim) error {
 		try := m.tryServers
 		if c.Destination == "" {
 			try = m.tryMailboxes
+		} else if j.Recipients[0].PassOn {
+			try = m.tryOldServer
 		}
 		statuses, err := try(ctx, v, c)
 		if err != nil {
@@ -158,7 +160,7 @@ func (m *MTA) giveBack(ctx context.Context, v catalog.View, c *claim) error {
 		defer content.Close()
 		d := mailbox.Delivery{NewMessage: mailbox.NewMessage{Content: content, Once: j.KeeperOnce}}
 		if err = m.o.Mailboxes.Deliver(ctx, j.Keeper.mailbox(), d); err == nil {
-			m.trace(Event{ID: c.Message, Step: Delivered, To: j.Marked})
+			m.trace(Event{ID: c.Message, Step: Delivered, To: cmp.Or(j.Marked, j.Failed[0].Address)})
 		}
 		if !errors.Is(err, mailbox.ErrNoMailbox) {
 			return err
@@ -234,14 +236,7 @@ func (m *MTA) tryServers(ctx context.Context, v catalog.View, c *claim) ([]*dsn.
 		Hello: cmp.Or(exit.Host, m.o.Host), Relay: exit.Relay, Domain: c.Destination, DespiteTLS: j.TLSReport,
 		From: j.MailFrom, Size: c.Size + int64(len(mark)), Report: m.countSession,
 		Fence: func() error { return c.Fence(ctx, fenceHold) },
-		Open: func() (io.ReadCloser, error) {
-			r, err := m.queue.Open(ctx, &c.Entry)
-			m.warn(ctx, "queue", err)
-			return struct {
-				io.Reader
-				io.Closer
-			}{io.MultiReader(strings.NewReader(mark), r), r}, err
-		},
+		Open:  func() (io.ReadCloser, error) { return m.openQueued(ctx, c, mark) },
 	}
 	a.Source, _ = netip.ParseAddr(exit.Source) // zero without one
 	for _, to := range j.Recipients {
@@ -253,6 +248,16 @@ func (m *MTA) tryServers(ctx context.Context, v catalog.View, c *claim) ([]*dsn.
 		}
 	}
 	return m.o.Network.Send(ctx, a), nil
+}
+
+// openQueued reads the message of an entry, after some more header fields.
+func (m *MTA) openQueued(ctx context.Context, c *claim, fields string) (io.ReadCloser, error) {
+	r, err := m.queue.Open(ctx, &c.Entry)
+	m.warn(ctx, "queue", err)
+	return struct {
+		io.Reader
+		io.Closer
+	}{io.MultiReader(strings.NewReader(fields), r), r}, err
 }
 
 // notify tells the sender about recipients, once. No notice goes to a sender who may be forged (backscatter), nor about

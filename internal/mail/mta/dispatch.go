@@ -120,11 +120,14 @@ func (m *MTA) enqueue(ctx context.Context, t *transitMessage, s secret, all []re
 	if len(all) == 0 {
 		return nil
 	}
-	type batch struct{ destination, via, share string }
+	type batch struct {
+		destination, via, share string
+		held                    Owner
+	}
 	var entries []*queue.Entry[job]
 	open := map[batch]*queue.Entry[job]{}
 	for _, to := range all {
-		b := batch{share: t.shareOf(to)}
+		b := batch{share: t.shareOf(to), held: to.Held}
 		if !to.local() {
 			b.destination, b.via = domainOf(to.Address), to.Via
 		}
@@ -134,11 +137,14 @@ func (m *MTA) enqueue(ctx context.Context, t *transitMessage, s secret, all []re
 				Destination: b.destination, Share: b.share, Background: t.background(),
 				Job: job{origin: t.origin, MailFrom: t.From},
 			}
-			if !to.local() {
+			if leaves(to) {
 				e.Exit = cmp.Or(domainOf(b.via), t.domain)
 			}
-			if b.via != "" {
+			if leaves(to) && b.via != "" {
 				e.Job.MailFrom = m.rewrite(t, s, e.Exit)
+			}
+			if to.Held != (Owner{}) {
+				e.Job.Keeper, e.Job.KeeperOnce = to.Held, t.Once
 			}
 			open[b], entries = e, append(entries, e)
 		}
@@ -165,7 +171,7 @@ func (m *MTA) rewrite(t *transitMessage, s secret, domain string) string {
 
 // shown is what operators see of a recipient: of one elsewhere, the domain only.
 func (r *recipient) shown() string {
-	if r.local() {
+	if !leaves(*r) {
 		return r.Address
 	}
 	return domainOf(r.Address)

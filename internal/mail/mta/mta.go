@@ -112,6 +112,7 @@ type MTA struct {
 	queue    *queue.Queue[job]
 	accepted lru.Cache[string, struct{}] // see deriveIdempotencyKey
 	buffer   buffer
+	callouts *calloutCache
 	// Mail that we do not accept leaves only so many traces, and so many other records.
 	refusals, strangers *rate.Limiter
 	problems            atomic.Pointer[[]Check] // of the last check, at the node that does the chores
@@ -120,7 +121,7 @@ type MTA struct {
 // New starts nothing. Without [MTA.Run], other nodes send what this one queues.
 func New(o Options) *MTA {
 	m := &MTA{
-		o: o, filter: filter.New(o.Mailboxes, o.Now),
+		o: o, filter: filter.New(o.Mailboxes, o.Now), callouts: newCalloutCache(),
 		refusals: rate.NewLimiter(0.2, 1000), strangers: rate.NewLimiter(1, 1000),
 	}
 	m.accepted.MaxCost = maxAcceptedKeys

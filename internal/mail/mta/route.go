@@ -43,11 +43,16 @@ type recipient struct {
 	// Via is the address of ours that forwards it.
 	Via  string      `json:"via,omitempty"`
 	Last *dsn.Status `json:"last,omitempty"` // of the last attempt
+	// PassOn: it goes to the old server of its domain. Held is whose mailbox is still there; zero: the address is unknown
+	// here. Both need format 5.
+	PassOn bool  `json:"pass_on,omitempty"`
+	Held   Owner `json:"held,omitzero"`
 }
 
 func (r *recipient) local() bool { return r.Mailbox != Owner{} }
 
-func leaves(to recipient) bool { return !to.local() }
+// leaves tells that a copy goes to a domain that is not ours.
+func leaves(to recipient) bool { return !to.local() && !to.PassOn }
 
 // router finds the recipients of one message. It alone decides what may leave for other domains.
 type router struct {
@@ -119,8 +124,8 @@ func (r *router) keepHere(addresses []string) error {
 
 // take gives each mailbox, and each address elsewhere, one copy.
 func (r *router) take(to recipient) {
-	same := recipient{Mailbox: to.Mailbox}
-	if !to.local() {
+	same := recipient{Mailbox: to.Mailbox, Held: to.Held}
+	if same == (recipient{}) {
 		same.Address = to.Address
 	}
 	switch {
@@ -149,14 +154,14 @@ func (r *router) resolve(address, via string, depth int) error {
 	case d == nil:
 		r.take(recipient{Address: p.String(), Via: via})
 		return nil
-	case r.bounce && strings.HasPrefix(p.user(), "srs0="):
+	case r.bounce && isSRS(p):
 		if sender, ok := r.secret.srs(true).Reverse(p.local, r.now); ok {
 			return r.resolve(sender, "postmaster@"+d.Name, depth+1)
 		}
 		if _, ok := r.secret.srs(false).Reverse(p.local, r.now); ok {
 			return nil // the sender may have been forged: the bounce ends here
 		}
-		return errNoAddress
+		return r.takeUnknown(p, via, depth) // the old server may have made the address
 	}
 	if _, ok := r.expanded[p.base()]; !ok {
 		r.expanded[p.base()] = errLoop // for who comes back to it meanwhile
@@ -185,14 +190,18 @@ func (r *router) expand(d *Domain, p path, via string, depth int) error {
 	case a == nil && isRole(p.user()):
 		a = &Address{Owner: cmp.Or(d.Owner, Owner{Group: people.Administrators})}
 	case a == nil:
-		return errNoAddress
+		return r.takeUnknown(p, via, depth)
 	case a.MembersOnly && (r.member == nil || !r.member.Belongs(a.Owner.Group)):
 		return errMembersOnly
 	}
-	if err := r.takeOwner(a.Owner, p, via); errors.Is(err, people.ErrNotFound) {
+	held, err := r.takeOwner(a.Owner, p, via)
+	switch {
+	case errors.Is(err, people.ErrNotFound):
 		return errNoAddress
-	} else if err != nil {
+	case err != nil:
 		return err
+	case held == p.base(): // the old server knows where the address forwards to
+		return nil
 	}
 	reached, failure := a.Owner != Owner{}, error(errLoop)
 	if len(a.Forward) > 0 && !a.forwardHolds(r.view) {
@@ -217,30 +226,35 @@ func passedThrough(h message.Header, address string) bool {
 	return slices.ContainsFunc(h.All("Delivered-To"), func(to string) bool { return strings.EqualFold(to, address) })
 }
 
-func (r *router) takeOwner(o Owner, p path, via string) error {
+// takeOwner gives the address at which the old server gets the copy; "": the owner's mailbox is here.
+func (r *router) takeOwner(o Owner, p path, via string) (held string, err error) {
 	all, to := people.Snapshot{View: r.view}, recipient{Address: p.String(), Mailbox: o, Via: via}
 	switch {
 	case o.Person != "":
 		person, err := all.Person(o.Person)
 		if err != nil || person.State == people.Leaving || person.State == people.Erased {
-			return cmp.Or(err, people.ErrNotFound)
+			return "", cmp.Or(err, people.ErrNotFound)
 		}
-		r.take(to)
+		return r.takeMailbox(to)
 	case o.Group != "":
 		if _, err := all.Group(o.Group); err != nil {
-			return err
+			return "", err
 		}
-		if to.OneOfMany = true; !isRole(p.user()) {
+		to.OneOfMany = true
+		if !isRole(p.user()) {
 			to.List = p.base()
 		}
-		r.take(to) // the archive, if the group has a mailbox
-		return all.EachMember(o.Group, func(member string) error {
+		held, err = r.takeMailbox(to) // the archive, if the group has a mailbox
+		if held != "" || err != nil {
+			return held, err
+		}
+		return "", all.EachMember(o.Group, func(member string) error {
 			to.Mailbox = Owner{Person: member}
-			r.take(to)
-			return nil
+			_, err := r.takeMailbox(to)
+			return err
 		})
 	}
-	return nil
+	return "", nil
 }
 
 // CheckRecipient tells before a message comes whether an address would take it. member is who has logged in; nil:
@@ -254,7 +268,7 @@ func (m *MTA) CheckRecipient(ctx context.Context, member *people.Person, from, t
 	}
 	r.member, r.relays, r.bounce = member, member != nil, from == ""
 	if err = r.add(to); err == nil {
-		err = m.anyAccepts(ctx, r.recipients, size)
+		err = m.anyAccepts(ctx, r, from, size)
 	}
 	if s, ok := errors.AsType[*dsn.Status](err); ok {
 		if d, _ := loadDomain(r.view, domainOf(to)); d == nil {
@@ -265,12 +279,15 @@ func (m *MTA) CheckRecipient(ctx context.Context, member *people.Person, from, t
 	return err
 }
 
-func (m *MTA) anyAccepts(ctx context.Context, all []recipient, size int64) (failure error) {
-	for _, to := range all {
-		if !to.local() {
-			return nil
+func (m *MTA) anyAccepts(ctx context.Context, r *router, from string, size int64) (failure error) {
+	for _, to := range r.recipients {
+		var err error
+		switch {
+		case to.local():
+			err = fromMailbox(m.o.Mailboxes.Accepts(ctx, to.Mailbox.mailbox(), size))
+		case to.PassOn && to.Held == Owner{}:
+			err = m.askOldServer(ctx, r.view, from, to.Address)
 		}
-		err := fromMailbox(m.o.Mailboxes.Accepts(ctx, to.Mailbox.mailbox(), size))
 		if err == nil {
 			return nil
 		}

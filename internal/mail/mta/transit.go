@@ -19,8 +19,8 @@ type origin struct {
 	Person string `json:"person,omitempty"`
 	// Marked is the address that has redirected it, whose Delivered-To field it has already.
 	Marked string `json:"marked,omitempty"`
-	// Keeper is the mailbox whose rule has redirected it, and gets it if that fails. KeeperOnce is the key of its
-	// arrival.
+	// Keeper is the mailbox whose rule has redirected it, or for which it is passed on to the old server, and gets it if
+	// that fails. KeeperOnce is the key of its arrival.
 	Keeper     Owner  `json:"keeper,omitzero"`
 	KeeperOnce string `json:"keeper_once,omitempty"`
 	// TLSReport: it is one, and leaves even where TLS is broken.

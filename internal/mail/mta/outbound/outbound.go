@@ -94,6 +94,9 @@ type Attempt struct {
 	// DespiteTLS delivers whatever the policies say: a report that TLS is broken has to arrive (RFC 8460, 5.3).
 	DespiteTLS bool
 
+	// VerifyOnly ends the session after RCPT, whose replies are the result. Size, Open and Fence are not needed then.
+	VerifyOnly bool
+
 	From string
 	To   []string
 	Size int64

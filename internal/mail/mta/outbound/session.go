@@ -226,7 +226,7 @@ func (n *Network) converse(ctx context.Context, a *Attempt, to server) ([]*dsn.S
 	if !slices.ContainsFunc(each, func(s *dsn.Status) bool { return s.OK() || s.Permanent() }) {
 		return nil, each[0]
 	}
-	if !slices.ContainsFunc(each, (*dsn.Status).OK) {
+	if a.VerifyOnly || !slices.ContainsFunc(each, (*dsn.Status).OK) {
 		return each, nil
 	}
 	dot, final := s.data(a)
