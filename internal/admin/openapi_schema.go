@@ -113,6 +113,9 @@ func (s *schemaSet) ofStruct(t reflect.Type) object {
 	properties, required := object{}, []any{}
 	for _, f := range jsonFields(t) {
 		schema := s.of(f.Type)
+		if _, options, _ := strings.Cut(f.Tag.Get("json"), ","); slices.Contains(strings.Split(options, ","), "string") {
+			schema = object{"type": "string"} // a number too large for JavaScript
+		}
 		if kind := f.Type.Kind(); !f.optional && (kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Map) {
 			schema = orNull(schema)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"sync"
 
@@ -61,6 +62,13 @@ func (r *Run) ExpectedPerson(login string) (name string, ok bool) {
 	defer r.mu.Unlock()
 	name, ok = r.expected[strings.ToLower(login)]
 	return name, ok
+}
+
+// ExpectedPeople returns all that ExpectPerson recorded: names by login name in lower case.
+func (r *Run) ExpectedPeople() map[string]string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return maps.Clone(r.expected)
 }
 
 // SyncAll runs the sources in order. A source that fails is named in the report, and the later ones still run, unless

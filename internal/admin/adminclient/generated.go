@@ -8,6 +8,8 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/dns/dnsprovider"
+	"grange/internal/mail/mailbox"
+	"grange/internal/mail/mailbox/filter"
 	"grange/internal/mail/mta"
 	"grange/internal/ops/alert"
 	"grange/internal/ops/health"
@@ -471,6 +473,50 @@ func (c *Client) ApplyDNSProvider(
 // Stop managing a zone at its DNS provider. The records stay there.
 func (c *Client) RemoveDNSProvider(ctx context.Context, zone string) error {
 	return errorOf(fetch(ctx, c, admin.OpRemoveDNSProvider, nil, zone))
+}
+
+// ImportMailFolders calls POST /v1/import/mail/folders.
+// Link the folders of a source to a mailbox, or get how far they are imported.
+func (c *Client) ImportMailFolders(ctx context.Context, in admin.MailImportFolders) (mailbox.ImportState, error) {
+	return call(ctx, c, admin.OpImportMailFolders, in, nil)
+}
+
+// ImportedMail calls GET /v1/import/mail/folders/{link}.
+// List the messages that were imported into a folder. With open=true, checksum those that can be opened.
+func (c *Client) ImportedMail(
+	ctx context.Context, link, person, group, from, open string,
+) (mailbox.ImportRecords, error) {
+	return fetch(ctx, c, admin.OpImportedMail, url.Values{"person": {person}, "group": {group}, "from": {from}, "open": {open}}, link)
+}
+
+// UpdateImportedMail calls POST /v1/import/mail/changes.
+// Apply a source's flag changes and expunges to imported messages.
+func (c *Client) UpdateImportedMail(ctx context.Context, in admin.MailImportUpdate) (mailbox.UpdateResult, error) {
+	return call(ctx, c, admin.OpUpdateImportedMail, in, nil)
+}
+
+// ImportMailScripts calls POST /v1/import/mail/scripts.
+// Import the Sieve scripts of a mailbox.
+func (c *Client) ImportMailScripts(ctx context.Context, in admin.MailScriptImport) ([]filter.ScriptOutcome, error) {
+	return call(ctx, c, admin.OpImportMailScripts, in, nil)
+}
+
+// MailScripts calls GET /v1/export/mail/scripts.
+// Get the Sieve scripts of a mailbox.
+func (c *Client) MailScripts(ctx context.Context, person, group string) (admin.MailScripts, error) {
+	return fetch(ctx, c, admin.OpMailScripts, url.Values{"person": {person}, "group": {group}})
+}
+
+// MailCutovers calls GET /v1/mail/cutover.
+// List the domains that are being cut over, with the mailboxes that are still at the old server.
+func (c *Client) MailCutovers(ctx context.Context) ([]admin.MailCutover, error) {
+	return fetch(ctx, c, admin.OpMailCutovers, nil)
+}
+
+// ChangeMailCutover calls POST /v1/mail/cutover.
+// Begin or end the cut-over of mail domains, or switch mailboxes.
+func (c *Client) ChangeMailCutover(ctx context.Context, in admin.MailCutoverChange) error {
+	return errorOf(call(ctx, c, admin.OpChangeMailCutover, in, nil))
 }
 
 // MailDomains calls GET /v1/mail/domains.

@@ -159,6 +159,15 @@ func (s *Server) routes() []route {
 		handleOut(admin.OpTraceMail, s.traceMail),
 		handleOut(admin.OpMailLimits, s.listMailLimits),
 		handle(admin.OpChangeMailLimits, s.changeMailLimits),
+		handle(admin.OpImportMailFolders, s.importMailFolders),
+		handleOut(admin.OpImportedMail, s.listImportedMail),
+		handleRaw(admin.OpImportMailMessages, s.importMailMessages()),
+		handle(admin.OpUpdateImportedMail, s.updateImportedMail),
+		handle(admin.OpImportMailScripts, s.importMailScripts),
+		handleOut(admin.OpMailScripts, s.getMailScripts),
+		handleRaw(admin.OpExportMailbox, http.HandlerFunc(s.exportMailbox)),
+		handleOut(admin.OpMailCutovers, s.listMailCutovers),
+		handleIn(admin.OpChangeMailCutover, s.changeMailCutover),
 
 		// People and groups
 		handleOut(admin.OpPeople, s.listPeople),

@@ -22,7 +22,9 @@ import (
 	"grange/internal/lib/admission"
 	"grange/internal/lib/id"
 	"grange/internal/lib/panics"
+	"grange/internal/lib/spool"
 	"grange/internal/lib/textfile"
+	"grange/internal/mail/mailbox"
 	"grange/internal/mail/mta"
 	"grange/internal/ops/alert"
 	"grange/internal/ops/timeseries"
@@ -87,6 +89,9 @@ type Options struct {
 	Sites   *site.Sites
 	Zones   *dnszone.Service
 	People  People
+	// Mailboxes are imported and exported. MailSpool holds a batch of messages while it is imported.
+	Mailboxes *mailbox.Service
+	MailSpool *spool.Spool
 	// Providers are the zones that DNS providers host.
 	Providers *dnsprovider.Service
 	// LoginClients are the other programs where people log in with their account here.

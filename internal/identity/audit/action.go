@@ -97,6 +97,8 @@ const (
 	MailAddressAdded   Action = "mail address added"
 	MailAddressChanged Action = "mail address changed"
 	MailAddressRemoved Action = "mail address removed"
+	MailImported       Action = "mail imported"
+	MailExported       Action = "mail exported"
 	MailLimitsSet      Action = "mail limits set"
 	SendingStopped     Action = "sending stopped"
 	SendingResumed     Action = "sending resumed"

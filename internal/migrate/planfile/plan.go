@@ -2,6 +2,8 @@ package planfile
 
 import (
 	"context"
+
+	"grange/internal/migrate/mailboxes"
 )
 
 // Plan is the content of a plan file.
@@ -12,7 +14,7 @@ type Plan struct {
 
 	// 2. Buckets
 
-	// 3. Mail
+	Mail []mailboxes.Config `toml:"mail,omitempty"`
 
 	// 4. Calendars, Files
 
@@ -25,7 +27,7 @@ func (p *Plan) addSources(list *sourceList) {
 
 	// 2. buckets
 
-	// 3. mail
+	addEntries(list, "mail", p.Mail, mailboxes.New)
 
 	// 4. calendars, files
 
@@ -38,7 +40,7 @@ func (p *Plan) exportAreas(ctx context.Context, e *exporter) {
 
 	// 2. buckets
 
-	// 3. mail
+	p.Mail = exportArea(ctx, e, "mail", mailboxes.Export)
 
 	// 4. calendars, files
 
