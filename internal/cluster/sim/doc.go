@@ -24,10 +24,11 @@
 //
 // What the group agrees on are a few registers, and beside them the index as the product has it. With [Config.Index]
 // clients work on that: they write items in atomic batches, each on a condition, read single ones and ranges, watch a
-// partition from a revision on, have old deletions forgotten, and put, get and list objects. What they saw is checked
-// under porcupine, by the models that the clusters between towns use (packages itemtest and history). Clients go on to
-// other items every two seconds, and of a write without an answer the simulation knows whether and when it was carried
-// out: so each search for an order is short. Besides, no watch may sleep while its node has news for it.
+// partition from a revision on, have old deletions forgotten, put, get and list objects, and send puts with a batch as
+// one sequence. What they saw is checked under porcupine, by the models that the clusters between towns use (packages
+// itemtest and history). Clients go on to other items every two seconds, and of a write without an answer the
+// simulation knows whether and when it was carried out: so each search for an order is short. Besides, no watch may
+// sleep while its node has news for it.
 //
 // [Broken] switches single rules of the driver off. A simulator that does not notice is too weak: that is what the
 // negative controls in the tests check. The switches live in this package's disks and nodes; only those for the rules

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"grange/internal/cluster/index"
@@ -36,8 +37,10 @@ func (c *client) useIndex(n *node, op uint64) (giveUp func()) {
 	}
 	mayWrite := w.lull <= w.now
 	switch kind := w.rng.IntN(20); {
+	case kind < 2 && mayWrite:
+		c.writeSequence(n, op)
 	case kind < 7 && mayWrite:
-		c.changeItems(n, op)
+		c.write(n, c.newItemChange(n, op))
 	case kind < 9 && mayWrite:
 		c.forgetItems(n, op)
 	case kind < 12:
@@ -45,7 +48,7 @@ func (c *client) useIndex(n *node, op uint64) (giveUp func()) {
 	case kind < 16:
 		c.readItems(n, op)
 	case kind < 18 && mayWrite:
-		c.writeObject(n, op)
+		c.write(n, c.newObjectWrite(n, op, strconv.FormatUint(op, 10)))
 	default:
 		c.readObjects(n, op)
 	}

@@ -16,6 +16,7 @@ func TestEachBrokenRuleOfTheIndexIsNoticed(t *testing.T) {
 	}{
 		"a read without a barrier":                             {Broken{ReadWithoutBarrier: true}, 10},
 		"a batch of which a part is written":                   {Broken{HalfBatches: true}, 10},
+		"a sequence that goes on after a refusal":              {Broken{SequencesGoOn: true}, 30},
 		"a condition that is decided on an old state":          {Broken{ConditionsBefore: true}, 30},
 		"an index that remembers what a snapshot has replaced": {Broken{RememberedRows: true}, 100},
 		"a watch that is opened after the reading":             {Broken{WatchOpenedLate: true}, 50},

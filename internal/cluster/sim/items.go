@@ -39,8 +39,8 @@ func (c *client) itemOp(n *node, what string) itemtest.Op {
 	return itemtest.Op{Client: c.n, Node: n.n, Space: c.seen.space, Call: c.w.now, What: what}
 }
 
-// changeItems writes some items in one step, each on a condition.
-func (c *client) changeItems(n *node, op uint64) {
+// newItemChange makes a write of some items in one step, each on a condition.
+func (c *client) newItemChange(n *node, op uint64) *indexWrite {
 	w := c.w
 	o := c.itemOp(n, "change")
 	o.Writes = true
@@ -68,7 +68,7 @@ func (c *client) changeItems(n *node, op uint64) {
 	if w.cfg.Broken.ConditionsBefore {
 		change.decideAt(n)
 	}
-	c.write(n, &indexWrite{op: op, command: change, settle: func(at time.Duration, r index.Result) error {
+	return &indexWrite{op: op, command: change, settle: func(at time.Duration, r index.Result) error {
 		result, err := item.DecodeResult(r.Body)
 		if err != nil || r.Code != engine.OK && r.Code != engine.PreconditionFailed {
 			return fmt.Errorf("%v: answered with %v, %w", o, r.Code, err)
@@ -87,7 +87,7 @@ func (c *client) changeItems(n *node, op uint64) {
 		}
 		w.check.index.items = append(w.check.index.items, o)
 		return nil
-	}})
+	}}
 }
 
 // decideAt takes away the conditions that hold at a node. It is for a broken rule.

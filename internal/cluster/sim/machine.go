@@ -90,6 +90,12 @@ func (m *machine) applyToIndex(b kv.Batch, op uint64, e core.Entry) ([]byte, err
 		e.Command = m.check.rest(op)
 		_, err = m.index.Apply(b, e)
 	}
+	if err == nil && m.check.w.cfg.Broken.SequencesGoOn {
+		e.Command = m.check.skippedStep(op)
+		if e.Command != nil {
+			_, err = m.index.Apply(b, e)
+		}
+	}
 	return result, err
 }
 

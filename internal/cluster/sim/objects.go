@@ -20,12 +20,12 @@ func (c *client) objectOp(n *node, kind history.Kind, key int) history.Op {
 
 func objectKey(space string, key int) string { return space + "/" + strconv.Itoa(key) }
 
-// writeObject puts or deletes an object, mostly on a condition.
-func (c *client) writeObject(n *node, op uint64) {
+// newObjectWrite makes a put or a deletion of an object, mostly on a condition. The content is unique in the world.
+func (c *client) newObjectWrite(n *node, op uint64, content string) *indexWrite {
 	w := c.w
 	key := w.rng.IntN(history.Keys)
 	o := c.objectOp(n, history.Put, key)
-	o.Tag = strconv.FormatUint(op, 10)
+	o.Tag = content
 	put := object.Put{Version: object.Version{
 		Bucket: bucket, Key: objectKey(o.Space, key), ETag: o.Tag, Size: int64(len(o.Tag)),
 	}, Payload: object.Payload{Inline: []byte(o.Tag)}}
@@ -41,7 +41,7 @@ func (c *client) writeObject(n *node, op uint64) {
 	if command == nil {
 		command = put
 	}
-	c.write(n, &indexWrite{op: op, command: command, settle: func(at time.Duration, r index.Result) error {
+	return &indexWrite{op: op, command: command, settle: func(at time.Duration, r index.Result) error {
 		o.Return = at
 		switch r.Code {
 		case engine.OK:
@@ -52,7 +52,7 @@ func (c *client) writeObject(n *node, op uint64) {
 		}
 		w.check.index.objects = append(w.check.index.objects, o)
 		return nil
-	}})
+	}}
 }
 
 // readObjects reads one object, or lists all of the space.

@@ -47,6 +47,7 @@ type Broken struct {
 	CopyUnnoticed      bool // a disk that was restored from a copy looks like any other
 
 	HalfBatches      bool // of a batch that is refused, those items are written whose conditions hold
+	SequencesGoOn    bool // the items of a sequence are written although one of its objects was refused
 	ConditionsBefore bool // conditions are decided by the node that is asked, before the group orders the batch
 	RememberedRows   bool // the index goes on with what it remembers when a snapshot has replaced its state
 	WatchOpenedLate  bool // a watch is opened when the items have been read
