@@ -120,12 +120,7 @@ func (l layouts) Renew(ctx context.Context) error {
 }
 
 // leads tells whether this node leads the group.
-func (n *node) leads(g id.Group) bool {
-	ctx, cancel := context.WithTimeout(n.ended, time.Second)
-	defer cancel()
-	s, err := n.groups.Status(ctx, g)
-	return err == nil && s.Leading
-}
+func (n *node) leads(g id.Group) bool { return n.groups.Leads(g) }
 
 // startRepair compares this node's blocks with what the index names from now on.
 func (n *node) startRepair(context.Context) error {

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"errors"
 	"sync"
 
 	"grange/internal/lib/lru"
@@ -12,8 +13,8 @@ const (
 	grantBytes    = 64  // of one decoded grant
 )
 
-// cache keeps decoded keys and buckets, which each request looks up. What it holds was read at one revision of the
-// catalog or later; it gives answers only to a reader who sees just that revision, so that a change is seen at once.
+// cache keeps decoded keys, buckets and settings, which each request looks up. What it holds was read at one revision
+// of the catalog or later; it answers only a reader who sees just that revision, so that a change is seen at once.
 type cache struct {
 	mu struct {
 		sync.RWMutex
@@ -25,6 +26,7 @@ type cache struct {
 type cacheKey struct {
 	kind byte
 	name string
+	of   any // a nil pointer of the value's type
 }
 
 type cacheEntry struct {
@@ -51,7 +53,7 @@ func cached[T any](v View, kind byte, name string, load func() (*T, int, error))
 	if err != nil {
 		return nil, err
 	}
-	key := cacheKey{kind, name}
+	key := cacheKey{kind, name, (*T)(nil)}
 	if value, ok := v.cache.get(revision, key); ok {
 		return value.(*T), nil
 	}
@@ -61,6 +63,28 @@ func cached[T any](v View, kind byte, name string, load func() (*T, int, error))
 	}
 	v.cache.put(revision, key, cacheEntry{value, entryBytes + 2*len(name) + bytes})
 	return value, nil
+}
+
+// CachesSetting reports whether DecodedSetting keeps what it decodes. Secrets are opened anew for each reader.
+func (v View) CachesSetting(name string) bool { return v.cache != nil && !isSecretSetting(name) }
+
+// DecodedSetting returns what decode makes of a setting, and keeps that until the catalog changes. The result is
+// shared, and must not be changed. decode gets nil if there is no such setting; for one T it is always the same
+// function.
+func DecodedSetting[T any](v View, name string, decode func(*Setting) *T) (*T, error) {
+	if !v.CachesSetting(name) {
+		v.cache = nil
+	}
+	return cached(v, 's', name, func() (*T, int, error) {
+		s, err := v.Setting(name)
+		if errors.Is(err, ErrNotFound) {
+			return decode(nil), 0, nil
+		}
+		if err != nil {
+			return nil, 0, err
+		}
+		return decode(&s), 3 * len(s.Value), nil // the stored bytes, and about twice as many decoded
+	})
 }
 
 func orNil[T any](value *T, err error) (*T, error) {

@@ -115,6 +115,7 @@ func (c *Client) send(ctx context.Context, cmd *catalogpb.Command) (*catalogpb.R
 		return nil, refuse(ErrInvalid, "a name is not UTF-8")
 	}
 	answer, err := c.proposer.Propose(ctx, id.SystemGroup, raw)
+	barrier.NoteWrite(ctx, id.SystemGroup)
 	if err != nil {
 		barrier.Forget(ctx, id.SystemGroup) // the replica here may not have the command yet
 		return nil, fmt.Errorf("change catalog: %w", err)

@@ -31,6 +31,7 @@ const (
 // Groups is what the driver needs of the consensus groups on this node.
 type Groups interface {
 	Groups() []id.Group
+	Leads(g id.Group) bool
 	Status(ctx context.Context, g id.Group) (core.Status, error)
 	ChangeMembers(ctx context.Context, g id.Group, changes []core.Change) error
 	Transfer(ctx context.Context, g id.Group, to id.Replica) error
@@ -41,6 +42,7 @@ type Groups interface {
 type Driver struct {
 	o          DriverOptions
 	looks      int
+	balance    leadershipBalance
 	traffic    map[id.Group]*traffic // of the groups that this node leads
 	rates      atomic.Pointer[Rates] // the same, for others to see
 	withdrawer *catalog.Withdrawer
@@ -93,6 +95,9 @@ func (r *Driver) look(ctx context.Context) error {
 	var leading []core.Status
 	var errs []error
 	for _, g := range r.o.Groups.Groups() {
+		if !r.o.Groups.Leads(g) {
+			continue
+		}
 		s, err := r.o.Groups.Status(ctx, g)
 		if err != nil {
 			errs = append(errs, err)

@@ -10,6 +10,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/layout"
 	"grange/internal/lib/id"
+	"grange/internal/lib/retry"
 )
 
 // ErrLayout reports proposals that cannot be applied; the message says what to change.
@@ -70,32 +71,33 @@ func Stage(s *State) Staged {
 	return out
 }
 
-// chooseAttempts is how often the number of a bucket is tried to be chosen while other layouts come first.
-const chooseAttempts = 10
-
 // ChooseCopies says how many copies the blocks of a bucket are to have, 0 for as many as the cluster keeps. What is
 // staged stays so. Where the bucket has that number already, nothing happens.
 func ChooseCopies(ctx context.Context, c *catalog.Client, b id.Bucket, copies int) error {
-	for attempt := 1; ; attempt++ {
-		v, err := c.Read(ctx)
-		if err != nil {
-			return err
-		}
-		revision, err := v.Revision()
-		if err != nil {
-			return err
-		}
-		s, err := readState(v, revision)
-		if err != nil {
-			return err
-		}
-		if now, err := v.Bucket(b); err != nil || now.Copies == copies {
-			return err
-		}
-		if err = chooseCopies(ctx, c, s, b, copies); !errors.Is(err, catalog.ErrConflict) || attempt == chooseAttempts {
-			return err
-		}
+	_, err := retry.OnConflict(ctx, func() (conflict bool, err error) {
+		err = chooseCopiesOnce(ctx, c, b, copies)
+		return errors.Is(err, catalog.ErrConflict), err
+	})
+	return err
+}
+
+func chooseCopiesOnce(ctx context.Context, c *catalog.Client, b id.Bucket, copies int) error {
+	v, err := c.Read(ctx)
+	if err != nil {
+		return err
 	}
+	revision, err := v.Revision()
+	if err != nil {
+		return err
+	}
+	s, err := readState(v, revision)
+	if err != nil {
+		return err
+	}
+	if now, err := v.Bucket(b); err != nil || now.Copies == copies {
+		return err
+	}
+	return chooseCopies(ctx, c, s, b, copies)
 }
 
 func chooseCopies(ctx context.Context, c *catalog.Client, s *State, b id.Bucket, copies int) error {

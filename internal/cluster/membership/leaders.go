@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
@@ -15,6 +16,8 @@ import (
 const (
 	// spreadEvery is how many looks pass between two comparisons of leaderships.
 	spreadEvery = 3
+	// balancedRest is how long no comparison follows one that found the leaderships balanced, unless something changes.
+	balancedRest = time.Minute
 	// transfersMax is how many groups one comparison gives away.
 	transfersMax = 4
 	// witnessBurden is how many leaderships a witness seems to have besides its own: it gets one only where nobody else
@@ -82,7 +85,14 @@ func (r *Driver) spread(ctx context.Context, now time.Time, leading []core.Statu
 	if len(leading) < 2 && !state.Nodes[r.o.Self].Witness {
 		return nil
 	}
-	leaders := r.countLed(ctx, leading, state)
+	candidates := candidatesOf(leading, r.o.Self, state.Nodes)
+	if r.balance.holds(now, len(leading), candidates) {
+		return nil
+	}
+	leaders := r.countLed(ctx, len(leading), candidates)
+	if !state.Nodes[r.o.Self].Witness {
+		r.balance = newBalance(now, len(leading), candidates, leaders)
+	}
 	free := slices.DeleteFunc(slices.Clone(leading),
 		func(s core.Status) bool { return now.Sub(r.traffic[s.Group].since) < spreadAfter })
 	for range transfersMax {
@@ -100,19 +110,45 @@ func (r *Driver) spread(ctx context.Context, now time.Time, leading []core.Statu
 	return nil
 }
 
-// countLed asks all that could lead one of the groups how many they lead. Who does not answer gets none.
-func (r *Driver) countLed(ctx context.Context, leading []core.Status, state *State) map[id.Node]int {
-	leaders := map[id.Node]int{r.o.Self: len(leading)}
-	asked := map[id.Node]bool{}
+// leadershipBalance records a comparison that found no node with two leaderships fewer than this one. It spares idle
+// nodes from asking each other every few seconds. The zero value records none.
+type leadershipBalance struct {
+	until      time.Time
+	led        int
+	candidates []id.Node
+}
+
+func newBalance(now time.Time, led int, candidates []id.Node, leaders map[id.Node]int) leadershipBalance {
+	for _, n := range candidates {
+		if count, answered := leaders[n]; !answered || led >= count+2 {
+			return leadershipBalance{}
+		}
+	}
+	return leadershipBalance{now.Add(balancedRest), led, candidates}
+}
+
+// holds tells whether the comparison is recent, and this node leads as many groups beside the same candidates.
+func (b leadershipBalance) holds(now time.Time, led int, candidates []id.Node) bool {
+	return now.Before(b.until) && led == b.led && slices.Equal(candidates, b.candidates)
+}
+
+// candidatesOf lists the other nodes that could lead one of the groups, in the order of their ids.
+func candidatesOf(leading []core.Status, self id.Node, nodes map[id.Node]catalog.Node) (candidates []id.Node) {
 	for _, s := range leading {
-		for _, m := range heirs(s, r.o.Self, state.Nodes) {
-			if asked[m.Node] {
-				continue
-			}
-			asked[m.Node] = true
-			if n, err := r.o.Led(ctx, m.Node); err == nil {
-				leaders[m.Node] = n
-			}
+		for _, m := range heirs(s, self, nodes) {
+			candidates = append(candidates, m.Node)
+		}
+	}
+	slices.SortFunc(candidates, func(a, b id.Node) int { return bytes.Compare(a[:], b[:]) })
+	return slices.Compact(candidates)
+}
+
+// countLed asks the candidates how many groups they lead. Who does not answer gets none.
+func (r *Driver) countLed(ctx context.Context, led int, candidates []id.Node) map[id.Node]int {
+	leaders := map[id.Node]int{r.o.Self: led}
+	for _, candidate := range candidates {
+		if n, err := r.o.Led(ctx, candidate); err == nil {
+			leaders[candidate] = n
 		}
 	}
 	return leaders

@@ -147,3 +147,22 @@ func nextMove(
 	}
 	return free[i].Group, to, true
 }
+
+func TestOnlyBalancedNodesStopComparingTheirLeaderships(t *testing.T) {
+	now, others := time.Now(), []id.Node{{1}, {2}}
+	balanced := newBalance(now, 6, others, map[id.Node]int{{1}: 6, {2}: 5})
+	if !balanced.holds(now.Add(balancedRest-time.Second), 6, others) {
+		t.Error("a balanced node asks again at once")
+	}
+	for name, rests := range map[string]bool{
+		"a minute later":      balanced.holds(now.Add(balancedRest), 6, others),
+		"it leads more":       balanced.holds(now, 7, others),
+		"another node came":   balanced.holds(now, 6, append(others, id.Node{3})),
+		"a node leads fewer":  newBalance(now, 6, others, map[id.Node]int{{1}: 7, {2}: 4}).holds(now, 6, others),
+		"a node did not tell": newBalance(now, 1, others, map[id.Node]int{{1}: 6}).holds(now, 1, others),
+	} {
+		if rests {
+			t.Errorf("%s: the node does not ask", name)
+		}
+	}
+}

@@ -152,6 +152,7 @@ func (r *Request) Propose(
 	ctx, cancel := r.Hold(ctx)
 	defer cancel()
 	defer r.changed(g)
+	defer barrier.NoteWrite(ctx, g)
 	basis := r.basisNow()
 	raw, needed := index.EncodeFrom(from, basis, c)
 	if err := r.o.Catalog.Allow(ctx, needed); err != nil {

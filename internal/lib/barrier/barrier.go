@@ -122,9 +122,10 @@ func (s *Set) run(ctx context.Context, c *crossing, cross CrossFunc) error {
 // scope is what Share puts into a context.
 type scope struct {
 	Set
-	started sync.WaitGroup
-	alive   context.Context    //nolint:containedctx // a signal: it ends with the request
-	stop    context.CancelFunc // called under Set.mu, so that nothing starts after it
+	untilWrite bool // see ShareUntilWrite
+	started    sync.WaitGroup
+	alive      context.Context    //nolint:containedctx // a signal: it ends with the request
+	stop       context.CancelFunc // called under Set.mu, so that nothing starts after it
 }
 
 type scopeKey struct{}
@@ -132,7 +133,28 @@ type scopeKey struct{}
 // Share returns a context whose reads share their barriers. Call it after the request has arrived, and call end when it
 // has been answered.
 func Share(ctx context.Context) (_ context.Context, end func()) {
-	s := &scope{Set: Set{maxAge: maxShareTime}}
+	return newScope(ctx, false)
+}
+
+// ShareUntilWrite is Share for code that writes to one group and then reads another in order to notice a concurrent
+// change there. Each write of the request discards the barriers of all other groups, so such a read is fresh.
+func ShareUntilWrite(ctx context.Context) (_ context.Context, end func()) {
+	return newScope(ctx, true)
+}
+
+// NoteWrite tells the shared barriers of ctx that a write to a group has returned. See ShareUntilWrite.
+func NoteWrite(ctx context.Context, g id.Group) {
+	s := scopeOf(ctx)
+	if s == nil || !s.untilWrite {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.crossings = slices.DeleteFunc(s.crossings, func(c *crossing) bool { return c.key.Group != g })
+}
+
+func newScope(ctx context.Context, untilWrite bool) (_ context.Context, end func()) {
+	s := &scope{Set: Set{maxAge: maxShareTime}, untilWrite: untilWrite}
 	s.alive, s.stop = context.WithCancel(context.WithoutCancel(ctx))
 	return context.WithValue(ctx, scopeKey{}, s), s.end
 }

@@ -25,6 +25,7 @@ func TestWhenABarrierIsShared(t *testing.T) {
 	}{
 		"within the request":     {func(*request) {}, true},
 		"another group's change": {func(r *request) { barrier.Forget(r.ctx, id.SystemGroup) }, true},
+		"another group's write":  {func(r *request) { barrier.NoteWrite(r.ctx, id.SystemGroup) }, true},
 		"forgotten":              {func(r *request) { barrier.Forget(r.ctx, key.Group) }, false},
 		"unshared":               {func(r *request) { r.ctx = barrier.Unshared(r.ctx) }, false},
 		"another era":            {func(r *request) { r.key.Era[1]++ }, false},
@@ -65,5 +66,22 @@ func TestABarrierThatProvedNothingIsNotShared(t *testing.T) {
 			t.Errorf("%s: the next read got %v", name, err)
 		}
 		end()
+	}
+}
+
+func TestShareUntilWriteKeepsOnlyTheBarrierOfTheWrittenGroup(t *testing.T) {
+	ctx, end := barrier.ShareUntilWrite(t.Context())
+	defer end()
+	crossed := map[id.Group]int{}
+	readBothTwice := func() {
+		for _, g := range []id.Group{id.SystemGroup, id.FirstIndexGroup, id.SystemGroup, id.FirstIndexGroup} {
+			_ = barrier.Cross(ctx, barrier.Key{Group: g}, func(context.Context) error { crossed[g]++; return nil })
+		}
+	}
+	readBothTwice()
+	barrier.NoteWrite(ctx, id.FirstIndexGroup)
+	readBothTwice()
+	if crossed[id.SystemGroup] != 2 || crossed[id.FirstIndexGroup] != 1 {
+		t.Errorf("got barriers %v, want 2 of the system group and 1 of the other", crossed)
 	}
 }

@@ -408,6 +408,12 @@ func (h *Host) Groups() []id.Group {
 	return groups
 }
 
+// Leads tells whether this node's replica of a group believes itself the leader, as Status does. It is cheap.
+func (h *Host) Leads(g id.Group) bool {
+	r, err := h.group(g)
+	return err == nil && r.leads.Load()
+}
+
 // Has tells whether this node has a replica of the group. It is cheap.
 func (h *Host) Has(g id.Group) bool {
 	r := h.held(g)

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"grange/internal/cluster/index/item"
+	"grange/internal/lib/barrier"
 	"grange/internal/lib/id"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/quorum"
@@ -62,6 +63,7 @@ func (c *Committer) Run(ctx context.Context, p Partition, f func(*Txn) error) er
 	if err := quorum.StartWrite(ctx); err != nil {
 		return err
 	}
+	defer barrier.NoteWrite(ctx, p.Bucket.Group(p.Key)) // another request may propose the commit
 	queue := partitionID{p.Bucket.ID, p.Key}
 	t := &pendingTxn{ctx: ctx, partition: p, run: f, wake: make(chan struct{})}
 	c.enqueue(queue, t)
@@ -144,7 +146,7 @@ func (c *Committer) lead(queue partitionID) {
 func (c *Committer) View(ctx context.Context, p Partition, f func(*Txn) error) error {
 	p, end := p.inRequest(ctx)
 	defer end()
-	return retry(ctx, func() (again bool, err error) {
+	return retryConflicts(ctx, func() (again bool, err error) {
 		tx := newTxn(p)
 		tx.rootRevision, err = c.RootRevision(ctx, p)
 		if err != nil {

@@ -36,7 +36,7 @@ type groupCommit struct {
 func (g *groupCommit) commit() error {
 	ctx, cancel := g.context()
 	defer cancel()
-	return retry(ctx, func() (bool, error) { return g.attempt(ctx) })
+	return retryConflicts(ctx, func() (bool, error) { return g.attempt(ctx) })
 }
 
 // context ends when the last member has given up, so that one impatient client does not fail the others.

@@ -50,6 +50,9 @@ func (s Setting[T]) Get(v catalog.View, key string) (*T, error) {
 
 // GetRow is Get with the revision.
 func (s Setting[T]) GetRow(v catalog.View, key string) (Row[T], error) {
+	if s.Codec == nil && v.CachesSetting(s.Prefix+key) {
+		return s.getCachedRow(v, key)
+	}
 	raw, err := readSetting(v, s.Prefix+key)
 	if err != nil {
 		return Row[T]{}, err
@@ -145,7 +148,7 @@ func (s Setting[T]) Update(ctx context.Context, c Catalog, key string, change fu
 func (s Setting[T]) Upsert(
 	ctx context.Context, c Catalog, key string, change func(value *T, exists bool) error,
 ) (value *T, err error) {
-	err = retry(ctx, func() (again bool, err error) {
+	err = retryConflicts(ctx, func() (again bool, err error) {
 		v, err := c.Read(ctx)
 		if err != nil {
 			return false, fmt.Errorf("read the catalog: %w", err)

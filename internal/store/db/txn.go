@@ -166,7 +166,7 @@ func itemWrites(writes map[string][]byte, revisions map[string]uint64) []store.I
 func Transact(ctx context.Context, p Partition, f func(*Txn) error) error {
 	var tx *Txn
 	var revision uint64
-	err := retry(ctx, func() (again bool, err error) {
+	err := retryConflicts(ctx, func() (again bool, err error) {
 		p, end := p.inRequest(ctx)
 		defer end()
 		tx = newTxn(p)

@@ -9,6 +9,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/id"
+	"grange/internal/lib/retry"
 	"grange/internal/lib/seal"
 )
 
@@ -59,31 +60,34 @@ func Create(ctx context.Context, c Catalog, name string, accounts []id.Account) 
 
 // Change changes a key by what f does with it, which may be called again when others change the key at the same time.
 // The change holds on every node when Change returns.
-func Change(ctx context.Context, c Catalog, name string, f func(*Key) error) (*Key, error) {
-	const maxAttempts = 100 // each one waits for the catalog twice, so they need no pause
-	for attempt := 1; ; attempt++ {
-		v, err := c.Read(ctx)
-		if err != nil {
-			return nil, err
-		}
-		k, revision, err := find(v, name)
-		if err != nil {
-			return nil, err
-		}
-		if !k.Destroyed.IsZero() {
-			return nil, &Error{Name: k.Name, Destroyed: k.Destroyed, Err: ErrDestroyed}
-		}
-		if err := f(k); err != nil {
-			return nil, err
-		}
-		_, err = c.SetSetting(ctx, catalog.SettingChange{
-			Name: catalog.KeySettings + name, Value: k.encode(),
-			Expected: &revision,
-		})
-		if !errors.Is(err, catalog.ErrConflict) || attempt == maxAttempts {
-			return k, err
-		}
+func Change(ctx context.Context, c Catalog, name string, f func(*Key) error) (k *Key, err error) {
+	_, err = retry.OnConflict(ctx, func() (conflict bool, err error) {
+		k, err = changeOnce(ctx, c, name, f)
+		return errors.Is(err, catalog.ErrConflict), err
+	})
+	return k, err
+}
+
+func changeOnce(ctx context.Context, c Catalog, name string, f func(*Key) error) (*Key, error) {
+	v, err := c.Read(ctx)
+	if err != nil {
+		return nil, err
 	}
+	k, revision, err := find(v, name)
+	if err != nil {
+		return nil, err
+	}
+	if !k.Destroyed.IsZero() {
+		return nil, &Error{Name: k.Name, Destroyed: k.Destroyed, Err: ErrDestroyed}
+	}
+	if err := f(k); err != nil {
+		return nil, err
+	}
+	_, err = c.SetSetting(ctx, catalog.SettingChange{
+		Name: catalog.KeySettings + name, Value: k.encode(),
+		Expected: &revision,
+	})
+	return k, err
 }
 
 // Rotate draws a new version, which all that is written from now on is sealed under.

@@ -7,9 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/cluster/index/item"
 	"grange/internal/lib/panics"
-	"grange/internal/store"
 )
 
 const (
@@ -76,7 +74,7 @@ func (c *Claim[Job]) extend(e *Entry[Job], by time.Duration) {
 }
 
 // change writes only while the claim is still the present one.
-func (c *Claim[Job]) change(ctx context.Context, a action, edit func(*Entry[Job]), more ...store.ItemWrite) error {
+func (c *Claim[Job]) change(ctx context.Context, a action, edit func(*Entry[Job]), more ...*Entry[Job]) error {
 	return c.q.update(ctx, c.Key, func(e *Entry[Job]) action {
 		if e.Token != c.Token {
 			return leave
@@ -93,7 +91,7 @@ func (c *Claim[Job]) Split(ctx context.Context, name, share string, j Job, after
 	e := c.Entry
 	e.Key, e.Share, e.Job, e.Token, e.Due = c.Key+"/"+name, share, j, "", c.q.o.Now().Add(after)
 	// The content is kept as long as the claimed entry is there: so that is written, too.
-	return c.change(ctx, write, func(*Entry[Job]) {}, c.q.entries().Write(e.Key, &e, item.Condition{}))
+	return c.change(ctx, write, func(*Entry[Job]) {}, &e)
 }
 
 // Fence succeeds only if a majority confirms that nobody else has claimed the entry. Nobody will for so long.

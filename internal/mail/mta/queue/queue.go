@@ -159,37 +159,37 @@ const (
 	remove
 )
 
-// update changes an entry as decide says, by a conditional write, and writes more in the same step. It is ErrLost if
-// the entry is gone or was left alone.
+// update changes an entry as decide says, and adds further entries in the same transaction. It is ErrLost if the entry
+// is gone or was left alone.
 func (q *Queue[Job]) update(
-	ctx context.Context, key string, decide func(*Entry[Job]) action, more ...store.ItemWrite,
+	ctx context.Context, key string, decide func(*Entry[Job]) action, more ...*Entry[Job],
 ) error {
 	p, err := q.items(ctx)
 	if err != nil {
 		return err
 	}
-	// Not Table.Update, which skips a write that changes no byte: Fence and Split need the condition checked.
-	return db.Retry(ctx, func() error {
-		row, err := q.entries().GetRow(ctx, p, key)
+	// Not Table.Update, which skips a write that changes no byte: Fence and Split need the commit's check.
+	return db.Transact(ctx, p, func(tx *db.Txn) error {
+		e, err := q.entries().Get(ctx, tx, key)
 		if errors.Is(err, db.ErrNotFound) {
 			return ErrLost
 		}
 		if err != nil {
-			return err
+			return fmt.Errorf("read queue entry: %w", err)
 		}
-		changed := row.Value
-		switch decide(changed) {
+		switch decide(e) {
 		case leave:
 			return ErrLost
 		case remove:
-			changed = nil
+			q.entries().Delete(tx, key)
+			tx.AfterCommit(func(uint64) { _ = q.dropContent(ctx, p, e.Message) }) // after a failure Tidy does
 		case write:
+			q.entries().Put(tx, key, e)
 		}
-		err = p.Commit(ctx, append(more, q.entries().Write(key, changed, db.IfRevision(row.Revision)))...)
-		if err == nil && changed == nil {
-			_ = q.dropContent(ctx, p, row.Value.Message) // else Tidy does
+		for _, added := range more {
+			q.entries().Put(tx, added.Key, added)
 		}
-		return err
+		return nil
 	})
 }
 
