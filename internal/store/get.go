@@ -36,6 +36,13 @@ func (s *Store) Head(ctx context.Context, b *catalog.Bucket, key string, version
 	if err != nil {
 		return nil, err
 	}
+	return s.headIn(ctx, v, b, key, version)
+}
+
+// headIn is Head in an open view, which it takes over.
+func (s *Store) headIn(
+	ctx context.Context, v replica.View, b *catalog.Bucket, key string, version *id.Version,
+) (*Object, error) {
 	c := &content{store: s, view: v}
 	o := &Object{content: c}
 	a, err := v.Ask(ctx, object.VersionQuery{Bucket: b.ID, Key: key, ID: version, Content: v.Along()})

@@ -47,7 +47,7 @@ func (c *conn) append(ctx context.Context, p *imapwire.Parser) error {
 	if slices.ContainsFunc(messages, func(m mailbox.NewMessage) bool { return m.Content.Size() == 0 }) {
 		return no("CANNOT", "A message is empty. Nothing was stored.")
 	}
-	added, err := at.box.Append(ctx, at.folder.ID, messages...)
+	added, err := c.appendAt(ctx, at, messages)
 	if err == nil && at.folder.Rights.Has("r") { // RFC 4315, 3
 		var uids []uint32
 		for i := range added {
@@ -56,6 +56,19 @@ func (c *conn) append(ctx context.Context, p *imapwire.Parser) error {
 		c.code = fmt.Sprintf("APPENDUID %d %v", at.folder.UIDValidity, imapwire.SetOf(uids))
 	}
 	return err
+}
+
+// appendAt stores messages. In the selected folder the same commit claims their \Recent flag, which saves a proposal.
+func (c *conn) appendAt(ctx context.Context, at *location, messages []mailbox.NewMessage) ([]mailbox.Entry, error) {
+	s := c.selected
+	if s == nil || s.readOnly || s.stale || s.box.Owner != at.box.Owner || s.folderIn(at.view) != at.folder {
+		return at.box.Append(ctx, at.folder.ID, messages...)
+	}
+	added, recentFrom, err := at.box.AppendAndClaim(ctx, at.folder.ID, messages...)
+	if err == nil && !c.rev2 {
+		s.addRecent(max(recentFrom, s.folder.UIDNext), added[len(added)-1].UID+1)
+	}
+	return added, err
 }
 
 // parseTransfer reads the arguments of COPY and MOVE, and finds what they name.

@@ -241,6 +241,11 @@ func (c *conn) writeFetches(
 	withFlags = slices.Concat(withFlags[len(items):], items) // simple clients look for them before the literal
 	var err, missing error
 	structures := c.lookUpStructures(items)
+	messages := &messageSource{pipeline: &c.pipeline, box: box}
+	defer messages.close()
+	if need > fromSummary && structures == nil && !items.has("PREVIEW") {
+		messages.all = entries
+	}
 	one := func(e *mailbox.Entry, s message.Summary) error {
 		texts, cached := structures.get(e)
 		if cached {
@@ -249,7 +254,7 @@ func (c *conn) writeFetches(
 		}
 		f := &fetched{entry: e, preview: s.Preview, root: &message.Part{Header: s.Header}, texts: texts}
 		if need > fromSummary || s.Truncated {
-			content, err := c.pipeline.open(ctx, box, e)
+			content, err := messages.open(ctx, e)
 			if errors.Is(err, mailbox.ErrNoMessage) {
 				missing = err
 				return nil

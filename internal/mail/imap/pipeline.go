@@ -34,13 +34,40 @@ func (c *conn) joinPipeline(ctx context.Context) error {
 	return err
 }
 
-func (p *pipeline) open(ctx context.Context, box *mailbox.Mailbox, e *mailbox.Entry) (_ *mailbox.Content, err error) {
+func (p *pipeline) openReader(ctx context.Context, box *mailbox.Mailbox) (_ *mailbox.Reader, err error) {
 	if p.reader == nil {
-		if p.reader, err = box.Reader(ctx); err != nil {
-			return nil, err
-		}
+		p.reader, err = box.Reader(ctx)
 	}
-	return p.reader.Open(ctx, e)
+	return p.reader, err
+}
+
+// messageSource opens the messages of one FETCH.
+type messageSource struct {
+	pipeline *pipeline
+	box      *mailbox.Mailbox
+	// all is set if each of these entries is going to be opened, in this order. They are then read ahead.
+	all   []*mailbox.Entry
+	ahead *mailbox.ReadAhead
+}
+
+func (s *messageSource) open(ctx context.Context, e *mailbox.Entry) (*mailbox.Content, error) {
+	reader, err := s.pipeline.openReader(ctx, s.box)
+	if err != nil {
+		return nil, err
+	}
+	if s.all == nil {
+		return reader.Open(ctx, e)
+	}
+	if s.ahead == nil {
+		s.ahead = reader.ReadAhead(s.all)
+	}
+	return s.ahead.Next(ctx)
+}
+
+func (s *messageSource) close() {
+	if s.ahead != nil {
+		s.ahead.Close()
+	}
 }
 
 func (p *pipeline) end() {

@@ -92,11 +92,17 @@ func (c *conn) claimRecent(ctx context.Context, from uint32) {
 			return // mail can be read while nothing can be written
 		}
 	}
-	first = max(first, from)
+	if !c.rev2 {
+		s.addRecent(max(first, from), end)
+	}
+}
+
+// addRecent notes that the UIDs from first up to end are \Recent in this session. Calls come in the order of the UIDs.
+func (s *selection) addRecent(first, end uint32) {
 	switch last := len(s.recent) - 1; {
-	case first >= end || c.rev2:
-	case last >= 0 && s.recent[last].Last+1 == first:
-		s.recent[last].Last = end - 1
+	case first >= end:
+	case last >= 0 && s.recent[last].Last+1 >= first:
+		s.recent[last].Last = max(s.recent[last].Last, end-1)
 	default:
 		s.recent = append(s.recent, imapwire.Range{First: first, Last: end - 1})
 	}

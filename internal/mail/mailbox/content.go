@@ -96,22 +96,29 @@ const maxStagedMessages = 8
 // is committed and never becomes a message is left to Tidy.
 func (h *handle) stageContents(ctx context.Context, b *catalog.Bucket, messages []NewMessage) ([]storedContent, error) {
 	stored := make([]storedContent, len(messages))
-	together, ctx := errgroup.WithContext(ctx)
-	together.SetLimit(maxStagedMessages)
-	for i := range messages {
-		together.Go(func() (err error) {
-			defer panics.Recover("mailbox write", &err)
-			return h.makingRoom(ctx, func() (err error) {
-				closeContents(stored[i : i+1])
-				stored[i], err = h.stageContent(ctx, b, &messages[i])
-				if stored[i].object == nil || len(messages) <= maxStagedMessages {
-					return err
-				}
-				return h.s.o.Store.CommitStaged(ctx, stored[i].object)
-			})
+	stage := func(ctx context.Context, i int) (err error) {
+		defer panics.Recover("mailbox write", &err)
+		return h.makingRoom(ctx, func() (err error) {
+			closeContents(stored[i : i+1])
+			stored[i], err = h.stageContent(ctx, b, &messages[i])
+			if stored[i].object == nil || len(messages) <= maxStagedMessages {
+				return err
+			}
+			return h.s.o.Store.CommitStaged(ctx, stored[i].object)
 		})
 	}
-	if err := together.Wait(); err != nil {
+	var err error
+	if len(messages) == 1 { // a new goroutine would have to grow its stack
+		err = stage(ctx, 0)
+	} else {
+		together, ctx := errgroup.WithContext(ctx)
+		together.SetLimit(maxStagedMessages)
+		for i := range messages {
+			together.Go(func() error { return stage(ctx, i) })
+		}
+		err = together.Wait()
+	}
+	if err != nil {
 		closeContents(stored)
 		return nil, err
 	}
@@ -244,8 +251,14 @@ func (r *Reader) Open(ctx context.Context, e *Entry) (*Content, error) {
 // Close ends the reading.
 func (r *Reader) Close() { r.store.End() }
 
-func (m *Mailbox) open(ctx context.Context, h *handle, from *store.Store, e *Entry) (_ *Content, err error) {
-	o, err := from.Head(ctx, h.bucket, e.blob.key(), nil)
+func (m *Mailbox) open(ctx context.Context, h *handle, from *store.Store, e *Entry) (*Content, error) {
+	heads := from.NewHeadBatch()
+	defer heads.Close()
+	return m.openIn(ctx, h, heads, e)
+}
+
+func (m *Mailbox) openIn(ctx context.Context, h *handle, heads *store.HeadBatch, e *Entry) (_ *Content, err error) {
+	o, err := heads.Head(ctx, h.bucket, e.blob.key())
 	if errors.Is(err, store.ErrNoObject) {
 		return nil, ErrNoMessage
 	}

@@ -126,6 +126,39 @@ func (m *Mailbox) Append(ctx context.Context, id FolderID, messages ...NewMessag
 	return m.AppendToEach(ctx, []FolderID{id}, messages...)
 }
 
+// AppendAndClaim is Append and then ClaimRecent of the whole folder, in one transaction. The entries from the UID
+// recentFrom up to the last one added are recent for this session. Without the right "r", none is.
+func (m *Mailbox) AppendAndClaim(
+	ctx context.Context, id FolderID, messages ...NewMessage,
+) (added []Entry, recentFrom uint32, err error) {
+	h, err := m.permit(ctx)
+	if err != nil {
+		return nil, 0, err
+	}
+	stored, err := h.storeFor(ctx, []FolderID{id}, messages)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer closeContents(stored)
+	err = h.doMakingRoom(ctx, func(t *tx) (err error) {
+		added, err = t.addToEach([]FolderID{id}, stored)
+		if err != nil {
+			return err
+		}
+		f := t.editFolder(id)
+		recentFrom = f.UIDNext
+		if t.rights(f).Has("r") {
+			recentFrom = f.Recent
+			f.Recent = f.UIDNext
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	return added, recentFrom, nil
+}
+
 // AppendToEach is Append to one folder or more, in one step. The entries are those of the first.
 func (m *Mailbox) AppendToEach(ctx context.Context, ids []FolderID, messages ...NewMessage) ([]Entry, error) {
 	h, err := m.permit(ctx)
@@ -209,31 +242,38 @@ func (h *handle) storeFor(ctx context.Context, ids []FolderID, messages []NewMes
 // the contents.
 func (h *handle) addStored(ctx context.Context, ids []FolderID, stored []storedContent) ([]Entry, error) {
 	defer closeContents(stored)
-	added := make([]Entry, len(stored))
-	err := h.doMakingRoom(ctx, func(t *tx) error {
-		for n, id := range ids {
-			f, err := t.target(t.before, id)
-			if err != nil {
-				return err
-			}
-			for i := range stored {
-				flags, err := t.parseFlags(stored[i].flags, t.rights(f).Has("w"))
-				switch {
-				case err != nil:
-				case n == 0:
-					added[i], err = t.addMessage(id, &stored[i], flags)
-				default:
-					_, err = t.add(id, added[i], flags)
-				}
-				if err != nil {
-					return err
-				}
-			}
-		}
-		return nil
+	var added []Entry
+	err := h.doMakingRoom(ctx, func(t *tx) (err error) {
+		added, err = t.addToEach(ids, stored)
+		return err
 	})
 	if err != nil {
 		return nil, err
+	}
+	return added, nil
+}
+
+// addToEach is the transaction of addStored.
+func (t *tx) addToEach(ids []FolderID, stored []storedContent) ([]Entry, error) {
+	added := make([]Entry, len(stored))
+	for n, id := range ids {
+		f, err := t.target(t.before, id)
+		if err != nil {
+			return nil, err
+		}
+		for i := range stored {
+			flags, err := t.parseFlags(stored[i].flags, t.rights(f).Has("w"))
+			switch {
+			case err != nil:
+			case n == 0:
+				added[i], err = t.addMessage(id, &stored[i], flags)
+			default:
+				_, err = t.add(id, added[i], flags)
+			}
+			if err != nil {
+				return nil, err
+			}
+		}
 	}
 	return added, nil
 }

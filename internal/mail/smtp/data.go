@@ -1,6 +1,9 @@
 package smtp
 
-import "io"
+import (
+	"bytes"
+	"io"
+)
 
 // lines mends how go-smtp (0.26) reads DATA. After an even number of CRs it does not see that an LF ends a line. So
 // it neither takes the dot off the next line (RFC 5321, 4.5.2) nor sees the end of the message there. This reader does
@@ -36,6 +39,10 @@ func (l *lines) Read(p []byte) (n int, err error) {
 		piece := p[n:min(n+ask, len(p))]
 		var got int
 		got, err = l.r.Read(piece)
+		if ask > 1 && bytes.IndexByte(piece[:got], '\r') < 0 { // in the middle of a line, as most pieces are
+			n += got
+			continue
+		}
 		for _, c := range piece[:got] {
 			if l.keeps(c) {
 				p[n] = c
