@@ -89,6 +89,9 @@ func (s *Service) Used(ctx context.Context) (bool, error) {
 	return err == nil, err
 }
 
+// Prefetch starts the barriers that a request about the association will need. See store.Store.Prefetch.
+func (s *Service) Prefetch(ctx context.Context) { s.Store.Prefetch(ctx, bucketName) }
+
 // txnRunner is a way to run a transaction: with a commit, on one state, or just behind one barrier.
 type txnRunner func(context.Context, db.Partition, func(*db.Txn) error) error
 

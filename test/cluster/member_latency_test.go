@@ -51,13 +51,13 @@ func TestWhatMembersWaitFor(t *testing.T) {
 
 // measureMembers returns the round trips of each operation at each site.
 func measureMembers(t *testing.T, mode string) map[string][]float64 {
-	const consoleAddress = "127.0.0.1:8080"
+	const consoleAddress, sftpAddress, sieveAddress = "127.0.0.1:8080", "127.0.0.1:2222", "127.0.0.1:4190"
 	f := start(t, fleet.Config{
 		Network: wan.Config{Hosts: 3, RTT: geoRTT}, Reads: []string{mode},
 		Args: []string{
 			"--dav-listen", davAddress, "--console-listen", consoleAddress,
 			"--smtp-listen", mailIn, "--imap-listen", mailRead, "--mail-resolver", mailResolver,
-			"--mail-trusted-clients", "127.0.0.1",
+			"--mail-trusted-clients", "127.0.0.1", "--sftp-listen", sftpAddress, "--managesieve-listen", sieveAddress,
 		},
 	})
 	file := filepath.Join(t.TempDir(), "password")
@@ -79,6 +79,7 @@ func measureMembers(t *testing.T, mode string) map[string][]float64 {
 		}
 		c, err := roundtrip.Connect(t.Context(), roundtrip.Site{
 			Dial: dial, IMAP: mailRead, SMTP: mailIn, DAV: davAddress, Console: consoleAddress, Password: mailPassword,
+			SFTP: sftpAddress, Sieve: sieveAddress,
 		}, fmt.Sprint("site", n.Number))
 		must(t, err)
 		defer c.Close()

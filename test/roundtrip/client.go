@@ -14,9 +14,13 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"net/smtp"
+	"net/textproto"
 	"net/url"
 	"regexp"
 	"strings"
+
+	"github.com/pkg/sftp"
+	"golang.org/x/crypto/ssh"
 
 	"grange/internal/mail/imap/imaptest"
 )
@@ -32,6 +36,7 @@ const (
 type Site struct {
 	Dial                     func(address string) (net.Conn, error)
 	IMAP, SMTP, DAV, Console string
+	SFTP, Sieve              string
 	Password                 string
 }
 
@@ -41,7 +46,11 @@ type Client struct {
 	imap   *imaptest.Client
 	smtp   *smtp.Client
 	http   *http.Client
-	name   string // tells this client's files and events from those of others
+	ssh    *ssh.Client
+	sftp   *sftp.Client
+	sieve  *textproto.Conn
+	upload *sftp.File // written, and still open
+	name   string     // tells this client's files and events from those of others
 	serial int
 	// What was stored last, and the JMAP account.
 	uid, event, file, account string
@@ -52,6 +61,7 @@ func Connect(ctx context.Context, site Site, name string) (*Client, error) {
 	jar, _ := cookiejar.New(nil) // fails only on options
 	dial := func(_ context.Context, _, address string) (net.Conn, error) { return site.Dial(address) }
 	c := &Client{site: site, name: name, http: &http.Client{Jar: jar, Transport: &http.Transport{DialContext: dial}}}
+	c.http.CheckRedirect = stopAfterForm
 	for _, step := range []func(context.Context) error{c.connectIMAP, c.logInToConsole, c.putEvent, c.putSmallFile} {
 		if err := step(ctx); err != nil {
 			c.Close()
@@ -61,6 +71,14 @@ func Connect(ctx context.Context, site Site, name string) (*Client, error) {
 	return c, nil
 }
 
+// stopAfterForm leaves out the page to which a form leads, since that is a request of its own.
+func stopAfterForm(_ *http.Request, via []*http.Request) error {
+	if via[0].Method == http.MethodPost {
+		return http.ErrUseLastResponse
+	}
+	return nil
+}
+
 // Close ends all connections.
 func (c *Client) Close() {
 	if c.imap != nil {
@@ -68,6 +86,12 @@ func (c *Client) Close() {
 	}
 	if c.smtp != nil {
 		_ = c.smtp.Close()
+	}
+	if c.ssh != nil {
+		_ = c.ssh.Close()
+	}
+	if c.sieve != nil {
+		_ = c.sieve.Close()
 	}
 	c.http.CloseIdleConnections()
 }
@@ -110,7 +134,12 @@ func (c *Client) logInToConsole(ctx context.Context) error {
 	for _, field := range hiddenField.FindAllStringSubmatch(page, -1) {
 		form.Set(field[1], field[2])
 	}
-	_, err = c.send(ctx, http.MethodPost, c.site.Console, "/login", form.Encode(),
+	return c.post(ctx, "/login", form.Encode())
+}
+
+// post sends a form or an upload to the console.
+func (c *Client) post(ctx context.Context, path, body string) error {
+	_, err := c.send(ctx, http.MethodPost, c.site.Console, path, body,
 		"Content-Type", "application/x-www-form-urlencoded", "Sec-Fetch-Site", "same-origin")
 	return err
 }
@@ -138,7 +167,8 @@ func (c *Client) send(ctx context.Context, method, host, path, body string, head
 	}
 	defer answer.Body.Close()
 	text, err := io.ReadAll(answer.Body)
-	if err == nil && answer.StatusCode >= http.StatusMultipleChoices {
+	formDone := answer.StatusCode == http.StatusSeeOther && !strings.HasPrefix(answer.Header.Get("Location"), "/login?")
+	if err == nil && answer.StatusCode >= http.StatusMultipleChoices && !formDone {
 		err = fmt.Errorf("%s %s: %s: %.300s", method, path, answer.Status, text)
 	}
 	return string(text), err

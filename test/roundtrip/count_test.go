@@ -48,14 +48,22 @@ var (
 var want = map[string]waits{
 	"IMAP SELECT": read, "IMAP FETCH": read, "console inbox page": read, "JMAP Email/query and get": read,
 	"CalDAV GET": read, "WebDAV GET": read, "WebDAV PROPFIND": read, "S3 GET": read,
+	"SFTP STAT": read, "ManageSieve LISTSCRIPTS": read,
 
 	"IMAP STORE": write, "IMAP MOVE": write, "CalDAV PUT": write, "WebDAV PUT, 2 KiB": write,
 	"IMAP APPEND, 2 KiB": write, "SMTP, 2 KiB": write, "IMAP SELECT with new mail": write,
+	"SFTP CLOSE of an upload, 2 KiB": write, "ManageSieve PUTSCRIPT": write, "console upload, 2 KiB": write,
+	"IMAP APPEND to the selected folder": write,
 	"S3 PUT": {proposals: 1},
 
 	"WebDAV PUT, 200 KiB": largeWrite, "IMAP APPEND, 200 KiB": largeWrite, "SMTP, 200 KiB": largeWrite,
-	"IMAP APPEND to the selected folder": {barriers: 1, proposals: 2},
+
+	// A change of a person may take rights away: it is announced, fenced in all index groups at once, and then made.
+	"console account form": {barriers: 1, proposals: 3},
 }
+
+// overlapping is how many more proposals an operation makes than it waits for.
+var overlapping = map[string]int{"console account form": indexGroups - 1}
 
 type slowBlocks struct{ block.Store }
 
@@ -95,7 +103,9 @@ func TestWhatEachOperationWaitsFor(t *testing.T) {
 			for range 2 { // the first run may create things
 				time.Sleep(15 * time.Second) // so that what is cached for a short while, such as quota use, is old
 				if op.Prepare != nil {
-					w.Must(op.Prepare(c, ctx))
+					if err := op.Prepare(c, ctx); err != nil {
+						t.Fatalf("prepare %s: %v", op.Name, err)
+					}
 				}
 				time.Sleep(15 * time.Second)
 				w.trace.reset()
@@ -109,8 +119,9 @@ func TestWhatEachOperationWaitsFor(t *testing.T) {
 				t.Errorf("%s waits for %+v, want %+v\n%s", op.Name, got, want[op.Name], &w.trace)
 			}
 			time.Sleep(time.Second)
-			if got := w.trace.proposals(); got != want[op.Name].proposals {
-				t.Errorf("%s makes %d proposals in all, want %d\n%s", op.Name, got, want[op.Name].proposals, &w.trace)
+			wantInAll := want[op.Name].proposals + overlapping[op.Name]
+			if got := w.trace.proposals(); got != wantInAll {
+				t.Errorf("%s makes %d proposals in all, want %d\n%s", op.Name, got, wantInAll, &w.trace)
 			}
 		}
 	})
@@ -127,7 +138,7 @@ func TestSuspensionAtAnotherNodeEndsEveryOperationAtOnce(t *testing.T) {
 			if strings.HasPrefix(op.Name, "SMTP") || strings.Contains(op.Name, "200") { // the suspended still get mail
 				continue
 			}
-			if i > 0 && op.Name[:4] == roundtrip.Operations[i-1].Name[:4] { // logging in is slow
+			if i > 0 && op.Name[:4] == roundtrip.Operations[i-1].Name[:4] && op.Name[:4] != "cons" { // logging in is slow
 				continue
 			}
 			w.setState(people.Active)
@@ -137,6 +148,9 @@ func TestSuspensionAtAnotherNodeEndsEveryOperationAtOnce(t *testing.T) {
 				w.Must(op.Prepare(c, ctx))
 			}
 			w.Must(op.Run(c, ctx))
+			if strings.HasPrefix(op.Name, "SFTP CLOSE") { // it needs another open file
+				w.Must(op.Prepare(c, ctx))
+			}
 			w.setState(people.Suspended)
 			if op.Run(c, ctx) == nil {
 				t.Errorf("%s still works", op.Name)

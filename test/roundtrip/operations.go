@@ -30,12 +30,18 @@ var Operations = []Operation{
 	{"CalDAV GET", nil, (*Client).getEvent},
 	{"WebDAV GET", (*Client).putSmallFile, (*Client).getFile},
 	{"WebDAV PROPFIND", nil, (*Client).listFiles},
+	{"SFTP STAT", (*Client).connectSFTP, (*Client).statBySFTP},
+	{"ManageSieve LISTSCRIPTS", (*Client).connectSieve, (*Client).listScripts},
 
 	{"IMAP STORE", (*Client).selectNewMessage, imapCommand(`UID STORE # +FLAGS (\Flagged)`)},
 	{"IMAP MOVE", (*Client).selectNewMessage, imapCommand("UID MOVE # Archive")},
 	{"CalDAV PUT", nil, (*Client).putEvent},
 	{"WebDAV PUT, 2 KiB", nil, (*Client).putSmallFile},
 	{"WebDAV PUT, 200 KiB", nil, func(c *Client, ctx context.Context) error { return c.putFile(ctx, largeSize) }},
+	{"SFTP CLOSE of an upload, 2 KiB", (*Client).openUpload, (*Client).closeUpload},
+	{"ManageSieve PUTSCRIPT", (*Client).connectSieve, (*Client).putScript},
+	{"console upload, 2 KiB", nil, (*Client).uploadFile},
+	{"console account form", nil, (*Client).changeTitle},
 	{"IMAP APPEND, 2 KiB", (*Client).selectDrafts, appendOf(smallSize)},
 	{"IMAP APPEND, 200 KiB", (*Client).selectDrafts, appendOf(largeSize)},
 	{"SMTP, 2 KiB", (*Client).connectSMTP, deliveryOf(smallSize)},
@@ -79,6 +85,17 @@ func (c *Client) selectDrafts(context.Context) error { return c.command("SELECT 
 
 func (c *Client) showInbox(ctx context.Context) error {
 	return expect(subject)(c.send(ctx, http.MethodGet, c.site.Console, "/mail", ""))
+}
+
+func (c *Client) uploadFile(ctx context.Context) error {
+	content := c.newMessage(smallSize)
+	path := fmt.Sprintf("/files/%s?do=put&file=%s-%d&size=%d&modified=0", Bucket, c.name, c.serial, len(content))
+	return c.post(ctx, path, content)
+}
+
+func (c *Client) changeTitle(ctx context.Context) error {
+	c.serial++
+	return c.post(ctx, "/account", fmt.Sprint("title=", c.name, c.serial))
 }
 
 var primaryAccount = regexp.MustCompile(`"urn:ietf:params:jmap:mail":"([^"]+)"`)

@@ -1,6 +1,8 @@
 package roundtrip_test
 
 import (
+	"bytes"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -17,12 +19,14 @@ import (
 	"grange/internal/console"
 	"grange/internal/files"
 	"grange/internal/files/dav"
+	"grange/internal/files/sftp"
 	"grange/internal/files/webdav"
 	"grange/internal/identity/auth"
 	"grange/internal/identity/people"
 	"grange/internal/mail/imap"
 	"grange/internal/mail/jmap"
 	"grange/internal/mail/mailbox/mailboxtest"
+	"grange/internal/mail/managesieve"
 	"grange/internal/mail/mta/mtatest"
 	"grange/internal/mail/smtp"
 	"grange/internal/s3"
@@ -42,10 +46,12 @@ type world struct {
 	listeners map[string]*pipeListener
 }
 
+// indexGroups gives each bucket a group of its own, so that no barrier serves two by luck.
+const indexGroups = 16
+
 func newWorld(t *testing.T, internet *mtatest.Internet) *world {
-	const groups = 16 // each bucket gets its own, so that no barrier serves two by luck
 	slow := storetest.WithBlocks(func(s block.Store) block.Store { return slowBlocks{s} })
-	cluster := storetest.NewClusterOfGroups(t, 3, groups, slow)
+	cluster := storetest.NewClusterOfGroups(t, 3, indexGroups, slow)
 	w := &world{t: t, listeners: map[string]*pipeListener{}}
 	cluster.Nodes[1].Member.Delay(w.trace.wait)
 	w.World = mtatest.On(t, mailboxtest.On(t, cluster.Nodes[1].Parts), internet)
@@ -58,8 +64,8 @@ func newWorld(t *testing.T, internet *mtatest.Internet) *world {
 	w.Bucket(t, "objects")
 	w.site = roundtrip.Site{
 		IMAP: "localhost:143", SMTP: "localhost:25", DAV: "localhost:5232", Console: "localhost:8080",
-		Password: mailboxtest.Password,
-		Dial:     func(address string) (net.Conn, error) { return w.listeners[address].dial(), nil },
+		SFTP: "localhost:22", Sieve: "localhost:4190", Password: mailboxtest.Password,
+		Dial: w.dial,
 	}
 	w.serveMail()
 	w.serveHTTP()
@@ -84,7 +90,10 @@ func (w *world) serveMail() {
 	})
 	go reader.Serve(w.listen(w.site.IMAP), nil)
 	go receiver.Serve(w.listen(w.site.SMTP), nil)
+	scripts := managesieve.New(managesieve.Options{Mailboxes: w.Mailboxes, Logger: slog.New(slog.DiscardHandler)})
+	go scripts.Serve(w.listen(w.site.Sieve), nil)
 	w.t.Cleanup(func() {
+		scripts.Close()
 		reader.Close()
 		receiver.Close()
 	})
@@ -99,6 +108,11 @@ func (w *world) serveHTTP() {
 	defer tree.Close()
 	_, err = tree.Share(ctx, files.NewLink{Path: "shared/", Lasts: time.Hour}) // new files are compared with links
 	w.Must(err)
+	_, err = sftp.HostKey(ctx, w.Catalog)
+	w.Must(err)
+	sftpServer := sftp.New(sftp.Options{People: w.People, Files: drive, Catalog: w.Catalog, Logger: log})
+	go sftpServer.Serve(w.listen(w.site.SFTP), nil)
+	w.t.Cleanup(func() { sftpServer.Close() })
 	calendars := calendar.New(calendar.Options{Store: w.Store, Catalog: w.Catalog, People: w.People, Now: time.Now})
 	pusher := push.New(push.Options{Store: w.Store, Catalog: w.Catalog, People: w.People, Now: time.Now, Logger: log})
 	mounts := caldav.New(caldav.Options{Calendars: calendars, Push: pusher, URL: func() string { return "" }}).Mounts()
@@ -129,6 +143,14 @@ func (w *world) serveHTTP() {
 	w.s3 = s3.New(s3.Options{Begin: s3.On(w.Store)})
 }
 
+func (w *world) dial(address string) (net.Conn, error) {
+	c := w.listeners[address].dial()
+	if address == w.site.SFTP {
+		return newBufferedConn(c), nil
+	}
+	return c, nil
+}
+
 func (w *world) listen(address string) net.Listener {
 	w.listeners[address] = &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
 	return w.listeners[address]
@@ -152,6 +174,41 @@ func (l *pipeListener) dial() net.Conn {
 	client, server := net.Pipe()
 	l.conns <- loopbackConn{server}
 	return client
+}
+
+// bufferedConn reads ahead as a socket does, so that both ends can write at once. SSH begins that way.
+type bufferedConn struct {
+	net.Conn
+	received *io.PipeReader
+}
+
+func newBufferedConn(c net.Conn) bufferedConn {
+	received, sink := io.Pipe()
+	packets := make(chan []byte, 16)
+	go func() {
+		defer close(packets)
+		for buffer := make([]byte, 4096); ; {
+			n, err := c.Read(buffer)
+			if err != nil {
+				return
+			}
+			packets <- bytes.Clone(buffer[:n])
+		}
+	}()
+	go func() {
+		defer sink.Close()
+		for packet := range packets {
+			sink.Write(packet) // fails once the client has closed
+		}
+	}()
+	return bufferedConn{c, received}
+}
+
+func (c bufferedConn) Read(p []byte) (int, error) { return c.received.Read(p) }
+
+func (c bufferedConn) Close() error {
+	c.received.Close()
+	return c.Conn.Close()
 }
 
 func (l *pipeListener) Accept() (net.Conn, error) {

@@ -42,7 +42,15 @@ func New(o Options) *App { return &App{Options: o, votes: vote.New(o.Affairs)} }
 
 // Application returns what the shell needs to serve the pages.
 func (a *App) Application() shell.Application {
-	return shell.Application{Routes: shell.Bind(routes, a.wrap), Templates: templates, Functions: a.functions}
+	return shell.Application{
+		Routes: shell.Bind(routes, a.wrap), Templates: templates, Functions: a.functions, Prefetch: a.prefetch,
+	}
+}
+
+func (a *App) prefetch(c *shell.Request, _ *people.Person) {
+	if a.Affairs != nil {
+		a.Affairs.Prefetch(c.Ctx)
+	}
 }
 
 // request is what the handlers get.

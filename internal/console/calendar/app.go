@@ -36,6 +36,7 @@ func New(o Options) *App { return &App{Options: o} }
 func (a *App) Application() shell.Application {
 	return shell.Application{
 		Routes: shell.Bind(routes, a.wrap), Templates: templates, Explain: explain, Prefetch: a.prefetch,
+		FormBarriers: shell.ShareThroughout,
 	}
 }
 

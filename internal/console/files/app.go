@@ -32,7 +32,8 @@ func New(o Options) *App { return &App{Options: o} }
 func (a *App) Application() shell.Application {
 	return shell.Application{
 		Routes: shell.Bind(routes, a.wrap), Templates: templates,
-		Prefetch: a.prefetch,
+		Prefetch:     a.prefetch,
+		FormBarriers: shell.ShareThroughout,
 	}
 }
 

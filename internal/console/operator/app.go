@@ -28,7 +28,9 @@ func New(o Options) *App { return &App{Options: o} }
 
 // Application returns what the shell needs to serve the pages.
 func (a *App) Application() shell.Application {
-	app := shell.Application{Templates: templates, Functions: functions, Explain: explain}
+	app := shell.Application{
+		Templates: templates, Functions: functions, Explain: explain, FormBarriers: shell.ShareNothing,
+	}
 	if a.Admin != nil {
 		app.Routes = shell.Bind(routes, a.wrap)
 	}

@@ -16,14 +16,27 @@ type Application struct {
 	// Functions returns further template functions for a language; nil: there are none.
 	Functions func(*Language) template.FuncMap
 	// Prefetch starts the barriers that the application's pages will need, while the session is still being checked
-	// (see package barrier). claimed is whom the cookie names: nothing may be decided on her. An application that sets
-	// it also has its forms share barriers, so it must not read what another node changes on its behalf.
+	// (see package barrier). claimed is whom the cookie names: nothing may be decided on her.
 	Prefetch func(c *Request, claimed *people.Person)
+	// FormBarriers says how long the reads of a form share their barriers. Those of a page always do.
+	FormBarriers BarrierSharing
 	// Explain maps an error of the application's services to an HTTP status and a translated message, or returns status
 	// 0 for any other error. It is asked about the errors of all applications. An error with status 500 is logged.
 	// nil: there are no such errors.
 	Explain func(*Request, error) (status int, text string)
 }
+
+// BarrierSharing says how long the reads of a request share their barriers.
+type BarrierSharing int
+
+const (
+	// ShareUntilWrite is safe for all that this node carries out itself. See barrier.ShareUntilWrite.
+	ShareUntilWrite BarrierSharing = iota
+	// ShareThroughout is for services that are written for barrier.Share.
+	ShareThroughout
+	// ShareNothing is for forms that wait for events, or read what another node has changed on their behalf.
+	ShareNothing
+)
 
 // MenuOptions say which optional entries the menu has.
 type MenuOptions struct {

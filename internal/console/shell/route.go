@@ -1,18 +1,21 @@
 package shell
 
 import (
+	"context"
 	"net/http"
 	"slices"
 
 	"grange/internal/identity/people"
+	"grange/internal/lib/barrier"
 	"grange/internal/store/access"
 )
 
 // AppRoute is a page, or a form of one, with what it takes to ask for it. R is the request type of its application.
 type AppRoute[R any] struct {
 	RouteRule
-	handle   func(R) error
-	prefetch func(*Request, *people.Person) // of its application; may be nil
+	handle       func(R) error
+	prefetch     func(*Request, *people.Person) // of its application; may be nil
+	formBarriers BarrierSharing                 // of its application
 }
 
 // Route is an AppRoute that the Server can call: see Bind.
@@ -90,10 +93,17 @@ func Bind[R any](routes []*AppRoute[R], wrap func(*Request) R) []*Route {
 	return bound
 }
 
-// sharesBarriers reports whether all reads of a request cross one barrier. An upload does not, since it checks the
-// session again at its end.
-func (r *AppRoute[R]) sharesBarriers() bool {
-	return r != nil && !r.Streams && (r.Method == http.MethodGet || r.prefetch != nil)
+// shareBarriers returns the context for a request of the route, which may be nil. A check at the end of a long upload
+// is fresh, since a barrier is shared for a second at most.
+func (r *AppRoute[R]) shareBarriers(ctx context.Context) (_ context.Context, end func()) {
+	switch {
+	case r == nil:
+	case r.Method == http.MethodGet || r.formBarriers == ShareThroughout:
+		return barrier.Share(ctx)
+	case r.formBarriers == ShareUntilWrite:
+		return barrier.ShareUntilWrite(ctx)
+	}
+	return ctx, func() {}
 }
 
 // Name is the route's label in logs and metrics, such as "POST /groups/{group}?do=add"; "" for nil.

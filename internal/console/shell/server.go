@@ -15,7 +15,6 @@ import (
 	"grange/internal/identity/auth"
 	"grange/internal/identity/people"
 	"grange/internal/lib/admission"
-	"grange/internal/lib/barrier"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/quorum"
 	"grange/internal/lib/trace"
@@ -127,6 +126,7 @@ func New(o Options) (*Server, error) {
 		s.routes = append(s.routes, app.Routes...)
 		for _, r := range app.Routes {
 			r.prefetch = app.Prefetch
+			r.formBarriers = app.FormBarriers
 		}
 	}
 	s.contentRoutes = []*Route{Page("(content)", "", serveContent).ForAll()}
@@ -170,11 +170,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, among []*Route) {
 	ctx, span := s.o.Tracer.Begin(r.Context(), "console")
 	to := choose(among, r)
 	ctx = quorum.WithAccess(ctx, s.accessOf(r, to))
-	if to.sharesBarriers() {
-		var end func()
-		ctx, end = barrier.Share(ctx)
-		defer end()
-	}
+	ctx, end := to.shareBarriers(ctx)
+	defer end()
 	c := &Request{
 		Environment: &s.env, server: s, Ctx: ctx, HTTP: r, Writer: &exchange.Answer{ResponseWriter: w},
 		ID: exchange.NewID(), Route: to, Principal: access.Anonymous,

@@ -61,6 +61,7 @@ func New(o Options) *App {
 func (a *App) Application() shell.Application {
 	return shell.Application{
 		Routes: shell.Bind(routes, a.wrap), Templates: templates, Explain: explain, Prefetch: a.prefetch,
+		FormBarriers: shell.ShareThroughout,
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"grange/internal/files"
 	"grange/internal/identity/people"
 	"grange/internal/lib/admission"
+	"grange/internal/lib/barrier"
 	"grange/internal/lib/format"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/quorum"
@@ -27,6 +28,7 @@ import (
 // session is one run of SFTP. Its exported methods are the library's handlers.
 type session struct {
 	*conn
+	// ctx is for the request that is under way.
 	ctx context.Context //nolint:containedctx // the library passes none to reads and writes
 	// reading is ctx for operations that only read: they may get stale state.
 	reading context.Context //nolint:containedctx // as ctx
@@ -38,14 +40,30 @@ type session struct {
 }
 
 func (c *conn) serveFiles(ctx context.Context, channel ssh.Channel, idle *time.Timer) {
-	s := &session{
-		conn: c, ctx: quorum.Begin(ctx, quorum.Write), reading: quorum.Begin(ctx, quorum.MemberRead),
-		stderr: channel.Stderr(), writing: map[string]*writer{},
-	}
+	writing := quorum.Begin(ctx, quorum.Write)
+	reading := quorum.Begin(ctx, quorum.MemberRead)
+	s := &session{conn: c, ctx: writing, reading: reading, stderr: channel.Stderr(), writing: map[string]*writer{}}
 	t := &turns{ReadWriteCloser: channel, conn: c, idle: idle, done: ctx.Done(), busy: make(chan struct{}, 1)}
+	endSharing := func() {}
+	defer func() { endSharing() }()
+	t.begin = func() {
+		endSharing()
+		endSharing = s.shareBarriers(writing, reading)
+	}
 	defer t.end()
 	handlers := wire.Handlers{FileGet: s, FilePut: s, FileCmd: s, FileList: s}
 	_ = wire.NewRequestServer(t, handlers, wire.WithRSMaxTxPacket(readMax)).Serve() // it ends when the client leaves
+}
+
+// shareBarriers gives a request that has just arrived barriers of its own, which all its reads share.
+func (s *session) shareBarriers(writing, reading context.Context) (end func()) {
+	var endWriting, endReading func()
+	s.ctx, endWriting = barrier.Share(writing)
+	s.reading, endReading = barrier.Share(reading)
+	return func() {
+		endWriting()
+		endReading()
+	}
 }
 
 // refusedError is what the client is told, as a failure without a code of its own.
@@ -119,11 +137,12 @@ func cut(name string) (bucket, path string) {
 
 // open opens the bucket of a path. The caller closes it.
 func (s *session) open(ctx context.Context, name string) (*files.Tree, error) {
+	bucket, _ := cut(name)
+	s.server.o.Files.Prefetch(ctx, bucket)
 	p, err := s.person(ctx)
 	if err != nil {
 		return nil, err
 	}
-	bucket, _ := cut(name)
 	return s.server.o.Files.Open(ctx, p, bucket, files.Request{
 		ID: exchange.NewID(), Address: s.client.String(), Facts: s.conn, Drive: true,
 	})

@@ -11,10 +11,11 @@ import (
 // window of SSH. It also means that handlers never run concurrently.
 type turns struct {
 	io.ReadWriteCloser
-	conn *conn
-	idle *time.Timer
-	done <-chan struct{}
-	busy chan struct{} // holds something while a request is under way
+	conn  *conn
+	idle  *time.Timer
+	done  <-chan struct{}
+	busy  chan struct{} // holds something while a request is under way
+	begin func()        // called by Read when a request gets its turn, before its handler runs
 
 	request, answer frame
 }
@@ -50,6 +51,7 @@ func (t *turns) Read(p []byte) (int, error) {
 		select {
 		case t.busy <- struct{}{}:
 			t.conn.work(1)
+			t.begin()
 		case <-t.done:
 			return 0, io.ErrClosedPipe
 		}

@@ -18,6 +18,7 @@ import (
 
 	"grange/internal/identity/people"
 	"grange/internal/lib/admission"
+	"grange/internal/lib/barrier"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/quorum"
 	"grange/internal/mail/mailbox"
@@ -120,7 +121,8 @@ func (s *session) AuthenticatePlain(ctx context.Context, identity, name, passwor
 }
 
 func (s *session) ListScripts(ctx context.Context) (all []managesieve.ScriptInfo, _ error) {
-	ctx = quorum.Begin(ctx, quorum.Read)
+	ctx, end := barrier.Share(quorum.Begin(ctx, quorum.Read))
+	defer end()
 	now, err := filter.Read(ctx, s.mailbox)
 	if err != nil {
 		return nil, s.explain(ctx, err)
@@ -132,7 +134,8 @@ func (s *session) ListScripts(ctx context.Context) (all []managesieve.ScriptInfo
 }
 
 func (s *session) GetScript(ctx context.Context, name string) (string, error) {
-	ctx = quorum.Begin(ctx, quorum.Read)
+	ctx, end := barrier.Share(quorum.Begin(ctx, quorum.Read))
+	defer end()
 	now, err := filter.Read(ctx, s.mailbox)
 	if err != nil {
 		return "", s.explain(ctx, err)
@@ -157,7 +160,8 @@ func (s *session) CheckScript(ctx context.Context, text string) (string, error) 
 }
 
 func (s *session) PutScript(ctx context.Context, name, text string) (updated bool, err error) {
-	ctx = quorum.Begin(ctx, quorum.Write)
+	ctx, end := barrier.Share(quorum.Begin(ctx, quorum.Write))
+	defer end()
 	err = filter.Change(ctx, s.mailbox, func(now *filter.Settings) error {
 		_, updated = now.Scripts[name]
 		now.Scripts[name] = text
@@ -168,7 +172,8 @@ func (s *session) PutScript(ctx context.Context, name, text string) (updated boo
 
 // changeScript changes the settings, if they have a script of the name.
 func (s *session) changeScript(ctx context.Context, name string, change func(*filter.Settings) error) error {
-	ctx = quorum.Begin(ctx, quorum.Write)
+	ctx, end := barrier.Share(quorum.Begin(ctx, quorum.Write))
+	defer end()
 	return s.explain(ctx, filter.Change(ctx, s.mailbox, func(now *filter.Settings) error {
 		if _, ok := now.Scripts[name]; !ok {
 			return errNoScript
@@ -178,12 +183,13 @@ func (s *session) changeScript(ctx context.Context, name string, change func(*fi
 }
 
 func (s *session) SetActive(ctx context.Context, name string) error {
-	ctx = quorum.Begin(ctx, quorum.Write)
 	set := func(now *filter.Settings) error {
 		now.Active = name
 		return nil
 	}
 	if name == "" {
+		ctx, end := barrier.Share(quorum.Begin(ctx, quorum.Write))
+		defer end()
 		return s.explain(ctx, filter.Change(ctx, s.mailbox, set))
 	}
 	return s.changeScript(ctx, name, set)
