@@ -96,8 +96,7 @@ const maxStagedMessages = 8
 // is committed and never becomes a message is left to Tidy.
 func (h *handle) stageContents(ctx context.Context, b *catalog.Bucket, messages []NewMessage) ([]storedContent, error) {
 	stored := make([]storedContent, len(messages))
-	stage := func(ctx context.Context, i int) (err error) {
-		defer panics.Recover("mailbox write", &err)
+	stage := func(ctx context.Context, i int) error {
 		return h.makingRoom(ctx, func() (err error) {
 			closeContents(stored[i : i+1])
 			stored[i], err = h.stageContent(ctx, b, &messages[i])
@@ -109,12 +108,15 @@ func (h *handle) stageContents(ctx context.Context, b *catalog.Bucket, messages 
 	}
 	var err error
 	if len(messages) == 1 { // a new goroutine would have to grow its stack
-		err = stage(ctx, 0)
+		err = panics.Do("mailbox write", func() error { return stage(ctx, 0) })
 	} else {
 		together, ctx := errgroup.WithContext(ctx)
 		together.SetLimit(maxStagedMessages)
 		for i := range messages {
-			together.Go(func() error { return stage(ctx, i) })
+			together.Go(func() (err error) {
+				defer panics.Recover("mailbox write", &err)
+				return stage(ctx, i)
+			})
 		}
 		err = together.Wait()
 	}
