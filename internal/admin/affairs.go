@@ -1,8 +1,45 @@
 package admin
 
-// CSVFile is a file to import.
+import "grange/internal/lib/table"
+
+// CSVFile is a table to import: CSV, xlsx or ods.
 type CSVFile struct {
 	Content []byte `json:"content"`
+	// Choices override the guesses about the sheet, the header, the columns, dates and amounts.
+	Choices *table.Choices `json:"choices,omitempty"`
+	// Logins replaces the login names of a member list, given in lower case. "" leaves a line without a login.
+	Logins map[string]string `json:"logins,omitempty"`
+}
+
+// TablePreview tells how a table is read, and what importing it would do.
+type TablePreview struct {
+	Sheet string `json:"sheet,omitempty"`
+	// HeaderLine is -1 for a table without a header.
+	HeaderLine int           `json:"header_line"`
+	Columns    []TableColumn `json:"columns"`
+	Lines      []TableLine   `json:"lines,omitempty"`
+	// Notes name what is guessed and what is left out.
+	Notes []string `json:"notes,omitempty"`
+	// Problem is why the import would be refused; "": it would not.
+	Problem string `json:"problem,omitempty"`
+}
+
+// TableColumn is a column with its first values. Its field is "ignore" if it is left out.
+type TableColumn struct {
+	Number  int      `json:"number"`
+	Heading string   `json:"heading"`
+	Field   string   `json:"field"`
+	Samples []string `json:"samples"`
+	// Chosen reports that the field was given or remembered, not guessed.
+	Chosen bool `json:"chosen,omitempty"`
+}
+
+// TableLine is a record as it is understood.
+type TableLine struct {
+	Line int `json:"line"`
+	// Effect is "added", "changed" or "unchanged".
+	Effect  string `json:"effect"`
+	Summary string `json:"summary"`
 }
 
 // ExportedFile is a file to save.

@@ -12,7 +12,12 @@ var associationSection = &apiSection{title: "Accounting and member register"}
 var (
 	OpImportBooks = declare[CSVFile, ImportedLines](associationSection, Endpoint{
 		Name: "ImportBooks", Method: "POST", Path: "/v1/association/books", Query: []string{"account"},
-		Summary:    "Import bookkeeping entries from a CSV file (date, text, amount, category) atomically.",
+		Summary:    "Import bookkeeping entries from a table (date, text, amount, category) atomically.",
+		Permission: access.PeopleManage,
+	})
+	OpPreviewBooks = declare[CSVFile, TablePreview](associationSection, Endpoint{
+		Name: "PreviewBooks", Method: "POST", Path: "/v1/association/books/preview", Query: []string{"account"},
+		Summary:    "Show how a table of bookkeeping entries is read, without importing it.",
 		Permission: access.PeopleManage,
 	})
 	OpBalance = declare[NoBody, Balance](associationSection, Endpoint{
@@ -21,7 +26,8 @@ var (
 		Permission: access.PeopleManage,
 	})
 	OpExportBooks = declare[NoBody, ExportedFile](associationSection, Endpoint{
-		Name: "ExportBooks", Method: "GET", Path: "/v1/association/books/export", Query: []string{"year", "format"},
+		Name: "ExportBooks", Method: "GET", Path: "/v1/association/books/export",
+		Query:      []string{"year", "format", "spreadsheet"},
 		Summary:    "Export a year's bookkeeping entries.",
 		Permission: access.PeopleManage,
 	})
@@ -37,11 +43,16 @@ var (
 	})
 	OpImportMembers = declare[CSVFile, ImportedLines](associationSection, Endpoint{
 		Name: "ImportMembers", Method: "POST", Path: "/v1/association/members",
-		Summary:    "Add and update entries of the member register from a CSV file.",
+		Summary:    "Add and update entries of the member register from a table (CSV, xlsx or ods).",
+		Permission: access.PeopleManage,
+	})
+	OpPreviewMembers = declare[CSVFile, TablePreview](associationSection, Endpoint{
+		Name: "PreviewMembers", Method: "POST", Path: "/v1/association/members/preview",
+		Summary:    "Show how a member list is read and what it would change, without importing it.",
 		Permission: access.PeopleManage,
 	})
 	OpExportMembers = declare[NoBody, ExportedFile](associationSection, Endpoint{
-		Name: "ExportMembers", Method: "GET", Path: "/v1/association/members",
+		Name: "ExportMembers", Method: "GET", Path: "/v1/association/members", Query: []string{"spreadsheet"},
 		Summary:    "Export the member register as CSV.",
 		Permission: access.PeopleManage,
 	})

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"grange/internal/lib/table"
+
 	"grange/internal/association"
 	"grange/internal/association/associationtest"
 	"grange/internal/identity/people"
@@ -64,12 +66,12 @@ func (b *barn) pay(at *association.Service, id string, d association.Day) {
 
 func (b *barn) csv() string {
 	var text strings.Builder
-	b.Must(b.Affairs.ExportCSV(b.t.Context(), b.secretary, &text))
+	b.Must(b.Affairs.ExportCSV(b.t.Context(), b.secretary, &text, table.Plain))
 	return text.String()
 }
 
 func (b *barn) load(text string) error {
-	_, err := b.Affairs.ImportCSV(b.t.Context(), b.secretary, []byte(text))
+	_, err := b.Affairs.ImportRegister(b.t.Context(), b.secretary, association.RegisterFile{Content: []byte(text)})
 	return err
 }
 
@@ -83,23 +85,6 @@ func TestAmountsAreReadExactlyOrNotAtAll(t *testing.T) {
 			t.Errorf("%q: %v, %v", text, got, err)
 		}
 	}
-}
-
-func FuzzTablesComeBackAsWritten(f *testing.F) {
-	f.Add("a;\"b\n\";=1+1\n\xe9;-3")
-	f.Fuzz(func(t *testing.T, text string) {
-		rows, _ := association.ReadTable([]byte(text))
-		table := [][]string{{"a", "b"}}
-		for _, r := range rows {
-			table = append(table, r.Cells)
-		}
-		var written bytes.Buffer
-		err := association.WriteTable(&written, table)
-		if again, failure := association.ReadTable(written.Bytes()); errors.Join(err, failure) != nil ||
-			len(again) != len(table) {
-			t.Errorf("%d rows became %d: %v", len(table), len(again), failure)
-		}
-	})
 }
 
 func TestAHumanAdmitsAndZeroIsAPrice(t *testing.T) {

@@ -16,7 +16,6 @@ import (
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/lib/id"
-	"grange/internal/lib/phrase"
 	"grange/internal/raft/raftgroup"
 	"grange/internal/store"
 )
@@ -221,12 +220,15 @@ func TestSpreadsheetPutsNobodyOnTheRollUnseen(t *testing.T) {
 	b := newBarn(t)
 	empty := b.csv()
 	for file, why := range map[string]string{
-		"name,Resigned on\nAda,\nBea,31/12/21":        `"Resigned on" has dates`,
-		"name,since,\nAda,2020-01-01,2021-12-31":      `"3" has dates`,
-		"name,E-mail,Courriel\nAda,ada@example.org,":  `"E-mail" and "Courriel" mean the same`,
-		"status,name\nmember,Lovelace, Ada":           "line 2: it has more cells",
-		"name,people\nThe choir,25\nTotal,25":         "line 3: this looks like a total",
-		"Our members\n\nname,since\nAda,next Tuesday": `line 4: "next Tuesday" is no date`,
+		"name,Resigned on\nAda,\nBea,31/12/21":              `"Resigned on" has dates`,
+		"name,since,\nAda,2020-01-01,2021-12-31":            `"3" has dates`,
+		"name,E-mail,Courriel\nAda,ada@example.org,":        `"E-mail" and "Courriel" mean the same`,
+		"status,name\nmember,Lovelace, Ada":                 "line 2: it has more cells",
+		"Nom;Prénom\nRoy;Al\nLes Lilas;\nRoux;Jo":           `line 3: "Les Lilas" may be a heading`,
+		"name\nAl Roy\nMembres d'honneur\nJo Roux":          `line 4: it stands under "Membres d'honneur"`,
+		"name,status\nAl,membre bienfaiteur":                `line 2: "membre bienfaiteur" is not known`,
+		"name\nAl Roy\nMembres et anciens membres\nJo Roux": "line 4: it stands under",
+		"Our members\n\nname,since\nAda,next Tuesday":       `line 4: "next Tuesday" is no date`,
 	} {
 		b.refused(b.load(file), why)
 	}
@@ -235,8 +237,8 @@ func TestSpreadsheetPutsNobodyOnTheRollUnseen(t *testing.T) {
 	const file = "sep=;\rMembres 2040\r" +
 		"Nom;Prénom;Adresse e-mail;Date d’entrée;Date de sortie;Date de naissance;Tél;Note\r" +
 		"Martin;Zoé;zoe@example.org;01/02/2020;30/06/2021;03/04/1990;06.12.34.56.78;\r"
-	done, err := b.Affairs.ImportCSV(t.Context(), b.secretary, []byte(file))
-	b.is("1 These columns are not known, and were left out: Date de naissance, Tél. <nil>",
-		done.Lines, phrase.English().SentenceOr(done.Note, ""), err)
+	done, err := b.Affairs.ImportRegister(t.Context(), b.secretary, association.RegisterFile{Content: []byte(file)})
+	b.Must(err)
+	b.is("1 these columns are left out: Date de naissance, Tél", len(done.Lines), done.Table.UnusedColumns())
 	b.is("true", strings.HasSuffix(b.csv(), ",Zoé Martin,zoe@example.org,,0,,yes,member,2020-02-01,2021-06-30,\n"))
 }

@@ -90,6 +90,8 @@ const (
 	Auditor   Office = "auditor"
 )
 
+const maxOfficeHolders = 20
+
 // Offices are all of them, in their usual order.
 var Offices = []Office{Chair, Secretary, Treasurer, Auditor}
 
@@ -219,7 +221,6 @@ func (s *Service) Turn(ctx context.Context, by people.Actor, on bool) error {
 
 // Appoint has an administrator give an office to a person, or take it from her.
 func (s *Service) Appoint(ctx context.Context, by people.Actor, p *people.Person, office Office, holds bool) error {
-	const most = 20
 	entry := audit.Entry{Action: audit.OfficeTaken, Person: p.ID, Name: p.Name, Detail: string(office)}
 	if holds {
 		entry.Action = audit.OfficeGiven
@@ -232,7 +233,7 @@ func (s *Service) Appoint(ctx context.Context, by people.Actor, p *people.Person
 		if s.Officers == nil {
 			s.Officers = map[Office][]string{}
 		}
-		if s.Officers[office] = holders; !slices.Contains(Offices, office) || len(holders) > most {
+		if s.Officers[office] = holders; !slices.Contains(Offices, office) || len(holders) > maxOfficeHolders {
 			return Refuse(phrase.New("affairs.too-many"))
 		}
 		return nil
@@ -241,13 +242,7 @@ func (s *Service) Appoint(ctx context.Context, by people.Actor, p *people.Person
 
 // SetProfile replaces it.
 func (s *Service) SetProfile(ctx context.Context, by people.Actor, p Profile) error {
-	if _, err := ical.Zone(p.Zone); err != nil || p.FirstMonth < time.January || p.FirstMonth > time.December {
-		return Refuse(phrase.New("affairs.zone", p.Zone))
-	}
-	err := cmp.Or(CheckName(p.Name), CheckName(p.Currency), checkAmount(p.Suggested[Member]),
-		checkAmount(p.Suggested[User]),
-		CheckTexts(2000, p.Address, p.Registration, p.Zone, p.Language, p.HowToPay, p.Calendar))
-	if err != nil {
+	if err := p.check(); err != nil {
 		return err
 	}
 	entry := audit.Entry{Action: audit.AffairsChanged}
@@ -255,6 +250,15 @@ func (s *Service) SetProfile(ctx context.Context, by people.Actor, p Profile) er
 		s.Profile = p
 		return nil
 	})
+}
+
+func (p *Profile) check() error {
+	if _, err := ical.Zone(p.Zone); err != nil || p.FirstMonth < time.January || p.FirstMonth > time.December {
+		return Refuse(phrase.New("affairs.zone", p.Zone))
+	}
+	return cmp.Or(CheckName(p.Name), CheckName(p.Currency), checkAmount(p.Suggested[Member]),
+		checkAmount(p.Suggested[User]),
+		CheckTexts(2000, p.Address, p.Registration, p.Zone, p.Language, p.HowToPay, p.Calendar))
 }
 
 // CheckName refuses what is not one line of 1 to 200 characters.

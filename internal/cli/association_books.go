@@ -21,40 +21,81 @@ func (a *app) booksCommand() *cobra.Command {
 
 func (a *app) membersCommand() *cobra.Command {
 	return a.onNode(group("members", "Import and export the member register",
-		&cobra.Command{
-			Use: "import FILE", Short: "Add or update members and users from a CSV file", Args: exactly("FILE"),
-			Long: `Add or update members and users from a CSV file with the columns that "export"
-writes. Only "name" is required. Use "-" to read standard input.`,
-			RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
-				return a.importFile(args[0], func(file []byte) (admin.ImportedLines, error) { return c.ImportMembers(ctx, file) })
-			}),
-		},
-		&cobra.Command{
-			Use: "export", Short: "Print the member register as CSV", Args: exactly(),
-			RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
-				return a.printFile(c.ExportMembers(ctx))
-			}),
-		}))
+		a.membersImportCommand(), a.membersExportCommand()))
 }
 
-func (a *app) importFile(path string, send func([]byte) (admin.ImportedLines, error)) error {
+func (a *app) membersImportCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "import FILE", Short: "Add or update members and users from a table", Args: exactly("FILE"),
+		Long: `Add or update members and users from a CSV, xlsx or ods file, such as the one that
+"export" writes, or a list from HelloAsso or Paheko. Only "name" is required. Use
+"-" to read standard input. Choices are remembered for files with the same header.
+
+Fields: reference, name, first_name, email, address, postal_code, city, country,
+people, login, vote, status, since, until, paid_until, order_date, order_state.`,
+		Example: `  grange association members import list.xlsx --dry-run
+  grange association members import list.xlsx --column 'Arrivée=since' --value 'Sympathisants=none'`,
+	}
+	flags, dryRun := addImportFlags(c), dryRunFlag(c)
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
+		file, err := a.readTable(args[0], flags)
+		switch {
+		case err != nil:
+			return err
+		case *dryRun:
+			return a.showPreview(client.PreviewMembers(ctx, file))
+		}
+		return a.showImported(client.ImportMembers(ctx, file))
+	})
+	return c
+}
+
+func (a *app) membersExportCommand() *cobra.Command {
+	c := &cobra.Command{Use: "export", Short: "Print the member register as CSV", Args: exactly()}
+	spreadsheet := spreadsheetFlag(c)
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
+		return a.printFile(client.ExportMembers(ctx, *spreadsheet))
+	})
+	return c
+}
+
+func dryRunFlag(c *cobra.Command) *bool {
+	return c.Flags().Bool("dry-run", false, "show how the file is read and what would change, and import nothing")
+}
+
+func (a *app) readTable(path string, flags *tableFlags) (admin.CSVFile, error) {
+	choices, err := flags.parse()
+	if err != nil {
+		return admin.CSVFile{}, err
+	}
 	in := a.in
 	if path != "-" {
 		f, err := os.Open(path)
 		if err != nil {
-			return err
+			return admin.CSVFile{}, err
 		}
 		defer func() { _ = f.Close() }()
 		in = f
 	}
 	file, err := io.ReadAll(io.LimitReader(in, books.FileMax+1))
-	if err != nil {
-		return err
-	}
 	if len(file) > books.FileMax {
-		return usage("%s is larger than %d KiB: split it", path, books.FileMax>>10)
+		err = usage("%s is larger than %d KiB: split it", path, books.FileMax>>10)
 	}
-	n, err := send(file)
+	return admin.CSVFile{Content: file, Choices: choices}, err
+}
+
+// showPreview fails if the import would.
+func (a *app) showPreview(p admin.TablePreview, err error) error {
+	if err == nil {
+		err = a.show(p, func(w io.Writer) { printTablePreview(w, p) })
+	}
+	if err == nil && p.Problem != "" {
+		err = &admin.Error{Code: admin.Invalid, Message: p.Problem}
+	}
+	return err
+}
+
+func (a *app) showImported(n admin.ImportedLines, err error) error {
 	if err != nil {
 		return err
 	}
@@ -87,10 +128,10 @@ func (a *app) printFile(f admin.ExportedFile, err error) error {
 
 func (a *app) booksImportCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use: "import FILE", Short: "Import transactions from a CSV file", Args: exactly("FILE"),
-		Long: `Import transactions from a CSV file with the columns date, text, amount and
-category. The header is optional. Use "-" to read standard input. One invalid
-line rejects the whole file; lines that are already booked are skipped.
+		Use: "import FILE", Short: "Import transactions from a table", Args: exactly("FILE"),
+		Long: `Import transactions from a CSV, xlsx or ods file with the columns date, text,
+amount and category. The header is optional. Use "-" to read standard input. One
+invalid line rejects the whole file; lines that are already booked are skipped.
 
 Expenses are negative. The category is an account number of the French chart of
 accounts, its English or French name, a name of your own, or "opening" for the
@@ -102,10 +143,16 @@ opening balance.
 	}
 	account := c.Flags().String("account", string(books.Bank),
 		"`NUMBER` of the bank or cash account; 530 is cash")
+	flags, dryRun := addImportFlags(c), dryRunFlag(c)
 	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
-		return a.importFile(args[0], func(file []byte) (admin.ImportedLines, error) {
-			return client.ImportBooks(ctx, file, *account)
-		})
+		file, err := a.readTable(args[0], flags)
+		switch {
+		case err != nil:
+			return err
+		case *dryRun:
+			return a.showPreview(client.PreviewBooks(ctx, *account, file))
+		}
+		return a.showImported(client.ImportBooks(ctx, *account, file))
 	})
 	return c
 }
@@ -144,8 +191,9 @@ func (a *app) booksExportCommand() *cobra.Command {
 	year := yearFlag(c)
 	format := c.Flags().String("format", string(books.Entries),
 		"output `FORMAT`: pdf or csv (annual accounts); entries, fec or hledger (all entries)")
+	spreadsheet := spreadsheetFlag(c)
 	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, _ []string) error {
-		return a.printFile(client.ExportBooks(ctx, *year, *format))
+		return a.printFile(client.ExportBooks(ctx, *year, *format, *spreadsheet))
 	})
 	return c
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -13,10 +14,14 @@ import (
 	"strings"
 	"testing"
 
+	"grange/internal/association"
+	"grange/internal/association/books"
+	"grange/internal/calendar/contacttable"
 	"grange/internal/console/shell"
 	"grange/internal/identity/people"
 	"grange/internal/lib/i18n"
 	"grange/internal/lib/phrase"
+	"grange/internal/lib/table"
 )
 
 // constants are those of a type in a package beside this one.
@@ -63,6 +68,7 @@ func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
 		"import.":       constants(t, "../mail/mailbox/migrate", "State"),
 		"mail.skipped.": constants(t, "../mail/mailbox/migrate", "SkipReason"),
 		"office.":       constants(t, "../association", "Office"), "status.": constants(t, "../association", "Status"),
+		"effect.":     constants(t, "../association", "Effect"),
 		"statuses.":   constants(t, "../association", "Status"),
 		"booking.as.": constants(t, "association", "bookingKind"), "export.": constants(t, "../association/books", "Format"),
 		"assembly.is.":         constants(t, "../association/vote", "Stage"),
@@ -72,6 +78,14 @@ func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
 	} {
 		for _, value := range values {
 			wanted[prefix+value] = true
+		}
+	}
+	for _, schema := range []*table.Schema{association.RegisterSchema, books.StatementSchema, contacttable.Schema()} {
+		for _, field := range schema.Fields {
+			wanted["column."+field.Name] = true
+			for _, meaning := range cmp.Or(field.Vocabulary, &table.Vocabulary{}).Meanings {
+				wanted["meaning."+meaning] = true
+			}
 		}
 	}
 	for _, r := range people.Recipes {

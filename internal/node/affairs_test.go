@@ -30,7 +30,8 @@ func TestAnOperatorsExportOfAPersonHasHerMembership(t *testing.T) {
 	if got := membership("ada"); got != "" {
 		t.Errorf("without a register: got %s", got)
 	}
-	_, err := c.ImportMembers(t.Context(), []byte("name,login,since\nAda Lovelace,ada,2020-01-01\nCarol,,2021-01-01\n"))
+	list := []byte("name,login,since\nAda Lovelace,ada,2020-01-01\nCarol,,2021-01-01\n")
+	_, err := c.ImportMembers(t.Context(), admin.CSVFile{Content: list})
 	must(t, err)
 	if got := membership("ada"); !strings.Contains(got, "Ada Lovelace") || strings.Contains(got, "Carol") {
 		t.Errorf("got %q, want her record alone", got)

@@ -53,6 +53,9 @@ async function bank(bob) {
   const lines = `${today};CB DISKS;-189,90\n${today};VIR ADA;15,00\n${today};VIR ADA <b>MERCI</b>;50,00\n`;
   await upload(bob, `${lines}yesterday;x;1`);
   await sees(bob, "Line 5");
+  await bob.fill("#table-exclude", "5");
+  await send(bob, "Update the preview");
+  await sees(bob, "New lines: 3.");
   await upload(bob, lines);
   assert.deepEqual(await Promise.all([0, 1, 2].map((n) => bob.inputValue(`#category${n}`))), ["same", "same", ""]);
   await sees(bob, "It may come from");

@@ -51,9 +51,23 @@ async function register(ada, bob) {
 
   await visit(bob, "/register");
   await bob.setInputFiles("#file", file("a.csv", "Nom;Depuis;Échéance\nZoé Martin;01/02/2020;31/13/2021"));
-  await send(bob, "Import");
+  await send(bob, "Show a preview");
   await sees(bob, /Line 2: .* is no date/);
-  await bob.setInputFiles("#file", file("a.csv", "Nom;Depuis;Échéance;Âge\nZoé Martin;01/02/2020;31/01/2021;40"));
+  await follow(bob, "Cancel");
+  await bob.setInputFiles("#file", file("a.csv",
+    "Nom;Arrivée;Échéance;Âge\nZoé Martin;01/02/2020;31/01/2021;40\nSympathisants\nAl Roy;;;50\nTotal : 2"));
+  await send(bob, "Show a preview");
+  await sees(bob, /it stands under .Sympathisants/);
+  await look(bob, "affairs-register-choices");
+  await bob.selectOption("#table-column-2", "since");
+  await bob.selectOption("#table-value-0", "none");
+  await send(bob, "Update the preview");
+  await sees(bob, "New: 2. Changed: 0. Unchanged: 0. New voters: 1.");
+  // A choice whose effect was not shown imports nothing yet.
+  await bob.selectOption("#table-value-0", "skip");
+  await send(bob, "Import");
+  await sees(bob, "New: 1. Changed: 0.");
+  await look(bob, "affairs-register-preview");
   await send(bob, "Import");
   await sees(bob, /imported: 1\. .* left out: Âge/);
   await look(bob, "affairs-register");
@@ -72,6 +86,25 @@ async function register(ada, bob) {
   await ada.reload();
   await look(ada, "affairs-membership");
   assert.match(await downloaded(ada, () => ada.getByRole("link", { name: "Receipt" }).click()), /^%PDF/);
+}
+
+// A column chosen for one table of contacts is remembered for the next, and the preview reads well in French.
+async function contactsFromATable(fresh) {
+  const ada = await logIn(await fresh({ locale: "fr" }), "ada", "/account");
+  for (const [name, known] of [["Zoé", false], ["Léa", true]]) {
+    await visit(ada, "/contacts/settings?in=contacts");
+    await ada.setInputFiles("#table", file("a.csv", `Chorale\nPrénom;Joindre au;Voix\n${name};06 12 34 56 78;alto\nTotal : 1`));
+    await send(ada, "Afficher un aperçu");
+    if (!known) {
+      await ada.getByText("Colonnes et autres choix").click();
+      await ada.selectOption("#table-column-2", "phone");
+      await send(ada, "Actualiser l’aperçu");
+      await look(ada, "contacts-table");
+    }
+    assert.match(await ada.textContent("#preview"), /06 12 34 56 78/);
+    await send(ada, "Importer");
+    await sees(ada, /importées\s: 1/);
+  }
 }
 
 run(async (fresh) => {
@@ -99,4 +132,5 @@ run(async (fresh) => {
   await stranger.goto(`${places.control}/another-site`);
   await stranger.setContent(snippet);
   await stranger.frameLocator("iframe").getByRole("heading", { name: "en chiffres" }).waitFor();
+  await contactsFromATable(fresh);
 });

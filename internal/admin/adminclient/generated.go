@@ -328,7 +328,7 @@ func (c *Client) ChangeSite(ctx context.Context, site string, in admin.SiteChang
 }
 
 // AddRoute calls POST /v1/routes.
-// Add a reverse proxy route for a host name.
+// Add a reverse proxy route for a host name, or for a path prefix of one.
 func (c *Client) AddRoute(ctx context.Context, in admin.NewRoute) (health.Route, error) {
 	return call(ctx, c, admin.OpAddRoute, in, nil)
 }
@@ -757,6 +757,18 @@ func (c *Client) DeleteLoginClient(ctx context.Context, client string) error {
 	return errorOf(fetch(ctx, c, admin.OpDeleteLoginClient, nil, client))
 }
 
+// ImportBooks calls POST /v1/association/books.
+// Import bookkeeping entries from a table (date, text, amount, category) atomically.
+func (c *Client) ImportBooks(ctx context.Context, account string, in admin.CSVFile) (admin.ImportedLines, error) {
+	return call(ctx, c, admin.OpImportBooks, in, url.Values{"account": {account}})
+}
+
+// PreviewBooks calls POST /v1/association/books/preview.
+// Show how a table of bookkeeping entries is read, without importing it.
+func (c *Client) PreviewBooks(ctx context.Context, account string, in admin.CSVFile) (admin.TablePreview, error) {
+	return call(ctx, c, admin.OpPreviewBooks, in, url.Values{"account": {account}})
+}
+
 // Balance calls GET /v1/association/books.
 // Get a year's income statement and balance sheet. The default is the current year.
 func (c *Client) Balance(ctx context.Context, year string) (admin.Balance, error) {
@@ -765,8 +777,8 @@ func (c *Client) Balance(ctx context.Context, year string) (admin.Balance, error
 
 // ExportBooks calls GET /v1/association/books/export.
 // Export a year's bookkeeping entries.
-func (c *Client) ExportBooks(ctx context.Context, year, format string) (admin.ExportedFile, error) {
-	return fetch(ctx, c, admin.OpExportBooks, url.Values{"year": {year}, "format": {format}})
+func (c *Client) ExportBooks(ctx context.Context, year, format, spreadsheet string) (admin.ExportedFile, error) {
+	return fetch(ctx, c, admin.OpExportBooks, url.Values{"year": {year}, "format": {format}, "spreadsheet": {spreadsheet}})
 }
 
 // ReverseEntry calls POST /v1/association/books/reverse.
@@ -781,8 +793,26 @@ func (c *Client) CloseYear(ctx context.Context, year string) (admin.Balance, err
 	return fetch(ctx, c, admin.OpCloseYear, url.Values{"year": {year}})
 }
 
+// ImportMembers calls POST /v1/association/members.
+// Add and update entries of the member register from a table (CSV, xlsx or ods).
+func (c *Client) ImportMembers(ctx context.Context, in admin.CSVFile) (admin.ImportedLines, error) {
+	return call(ctx, c, admin.OpImportMembers, in, nil)
+}
+
+// PreviewMembers calls POST /v1/association/members/preview.
+// Show how a member list is read and what it would change, without importing it.
+func (c *Client) PreviewMembers(ctx context.Context, in admin.CSVFile) (admin.TablePreview, error) {
+	return call(ctx, c, admin.OpPreviewMembers, in, nil)
+}
+
 // ExportMembers calls GET /v1/association/members.
 // Export the member register as CSV.
-func (c *Client) ExportMembers(ctx context.Context) (admin.ExportedFile, error) {
-	return fetch(ctx, c, admin.OpExportMembers, nil)
+func (c *Client) ExportMembers(ctx context.Context, spreadsheet string) (admin.ExportedFile, error) {
+	return fetch(ctx, c, admin.OpExportMembers, url.Values{"spreadsheet": {spreadsheet}})
+}
+
+// RestoreAffairs calls POST /v1/association/restore.
+// Add the records of an export that the cluster lacks. Repeating the request is safe.
+func (c *Client) RestoreAffairs(ctx context.Context, in admin.AffairsRecords) (admin.AffairsResults, error) {
+	return call(ctx, c, admin.OpRestoreAffairs, in, nil)
 }

@@ -38,13 +38,3 @@ func (c *Client) Journal(ctx context.Context, person string, maxEntries int) (ad
 	}
 	return fetch(ctx, c, admin.OpJournal, query)
 }
-
-// ImportBooks imports a CSV file of entries for a ledger account; "" selects the bank account.
-func (c *Client) ImportBooks(ctx context.Context, file []byte, account string) (admin.ImportedLines, error) {
-	return call(ctx, c, admin.OpImportBooks, admin.CSVFile{Content: file}, url.Values{"account": {account}})
-}
-
-// ImportMembers updates the member register from a CSV file.
-func (c *Client) ImportMembers(ctx context.Context, file []byte) (admin.ImportedLines, error) {
-	return call(ctx, c, admin.OpImportMembers, admin.CSVFile{Content: file}, nil)
-}

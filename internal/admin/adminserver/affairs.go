@@ -16,15 +16,14 @@ import (
 
 func (s *Server) importBooks(r *http.Request, file admin.CSVFile) (admin.ImportedLines, error) {
 	account := cmp.Or(books.Account(r.URL.Query().Get("account")), books.Bank)
-	o, err := books.For(s.o.Affairs, operator(r)).ImportList(r.Context(), file.Content, account)
+	b := books.For(s.o.Affairs, operator(r)).WithChoices(choicesOf(file))
+	o, err := b.ImportList(r.Context(), file.Content, account)
 	english := phrase.English()
 	n := admin.ImportedLines{
 		Imported: o.Booked, Known: o.Known, Reversed: o.Reversed,
 		Warning: english.SentenceOr(o.Warning, ""),
 	}
-	for _, note := range o.Notes {
-		n.Notes = append(n.Notes, english.SentenceOr(&note, ""))
-	}
+	n.Notes = sentences(append(tableNotes(o.Table), o.Notes...))
 	return n, err
 }
 
@@ -88,7 +87,11 @@ func exportBooks(r *http.Request, b books.Books, year int) (admin.ExportedFile, 
 	if !slices.Contains(books.Formats, format) {
 		return admin.ExportedFile{}, invalid("the format is none of %v", books.Formats)
 	}
-	file, err := b.Export(r.Context(), year, format, "")
+	dialect, err := dialectOf(r)
+	if err != nil {
+		return admin.ExportedFile{}, err
+	}
+	file, err := b.ExportIn(r.Context(), year, format, "", dialect)
 	if err != nil {
 		return admin.ExportedFile{}, err
 	}
@@ -103,12 +106,21 @@ func closeYear(r *http.Request, b books.Books, year int) (admin.Balance, error) 
 }
 
 func (s *Server) importMembers(r *http.Request, file admin.CSVFile) (admin.ImportedLines, error) {
-	done, err := s.o.Affairs.ImportCSV(r.Context(), operator(r), file.Content)
-	return admin.ImportedLines{Imported: done.Lines, Warning: phrase.English().SentenceOr(done.Note, "")}, err
+	done, err := s.o.Affairs.ImportRegister(r.Context(), operator(r), registerFileOf(file))
+	if err != nil {
+		return admin.ImportedLines{}, err
+	}
+	return admin.ImportedLines{
+		Imported: len(done.Lines), Notes: sentences(append(done.Table.Notes(), done.Notes...)),
+		Warning: phrase.English().SentenceOr(done.Table.UnusedColumns(), ""),
+	}, nil
 }
 
 func (s *Server) exportMembers(r *http.Request) (admin.ExportedFile, error) {
 	var file bytes.Buffer
-	err := s.o.Affairs.ExportCSV(r.Context(), operator(r), &file)
+	dialect, err := dialectOf(r)
+	if err == nil {
+		err = s.o.Affairs.ExportCSV(r.Context(), operator(r), &file, dialect)
+	}
 	return admin.ExportedFile{Name: "members.csv", Content: file.Bytes()}, err
 }

@@ -206,11 +206,16 @@ func (s *Server) routes() []route {
 
 		// Accounting and member register
 		handle(admin.OpImportBooks, s.importBooks),
+		handle(admin.OpPreviewBooks, s.previewBooks),
 		handleOut(admin.OpBalance, inYear(s, showBalance)),
 		handleOut(admin.OpExportBooks, inYear(s, exportBooks)),
 		handleOut(admin.OpReverseEntry, s.reverseEntry),
 		handleOut(admin.OpCloseYear, inYear(s, closeYear)),
 		handle(admin.OpImportMembers, s.importMembers),
+		handle(admin.OpPreviewMembers, s.previewMembers),
 		handleOut(admin.OpExportMembers, s.exportMembers),
+		handleRaw(admin.OpExportAffairs, http.HandlerFunc(s.exportAffairs)),
+		handle(admin.OpRestoreAffairs, s.restoreAffairs),
+		handleRaw(admin.OpRestoreDocument, http.HandlerFunc(s.restoreDocument)),
 	}
 }

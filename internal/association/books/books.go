@@ -21,6 +21,7 @@ import (
 	"grange/internal/association"
 	"grange/internal/identity/people"
 	"grange/internal/lib/phrase"
+	"grange/internal/lib/table"
 	"grange/internal/store/access"
 )
 
@@ -114,10 +115,18 @@ func fingerprint(origin string, parts ...any) string {
 type Books struct {
 	s  *association.Service
 	by people.Actor
+	// choices say how a table is read.
+	choices table.Choices
 }
 
 // For costs nothing.
-func For(s *association.Service, by people.Actor) Books { return Books{s, by} }
+func For(s *association.Service, by people.Actor) Books { return Books{s: s, by: by} }
+
+// WithChoices returns books that read tables with a treasurer's choices of columns.
+func (b Books) WithChoices(choices table.Choices) Books {
+	b.choices = choices
+	return b
+}
 
 func (b Books) step(ctx context.Context, action access.Action, f func(*ledger) error) func(*association.Step) error {
 	return func(t *association.Step) error {
@@ -368,7 +377,7 @@ func (b Books) Close(ctx context.Context, year int) error {
 	}
 	r.Closed = &closing
 	for _, format := range []Format{PDF, FEC} {
-		file, err := b.render(r, format, r.profile.Language)
+		file, err := b.Render(r, format)
 		if err != nil {
 			return err
 		}

@@ -64,6 +64,7 @@ func (w *world) report(year int) *Report {
 func (w *world) list(file string) Outcome {
 	w.t.Helper()
 	o, err := w.books.ImportList(w.t.Context(), []byte(file), Bank)
+	o.Table = nil // the tests compare what was booked
 	w.Must(err)
 	return o
 }

@@ -8,6 +8,8 @@ import (
 	"io"
 	"strings"
 
+	"grange/internal/lib/table"
+
 	"grange/internal/association"
 	"grange/internal/lib/phrase"
 )
@@ -90,7 +92,7 @@ func readCAMT(text string) (*statement, error) {
 			}
 		}
 		if _, refused := phrase.AsRefusal(err); refused {
-			return nil, atLine(number, err)
+			return nil, table.AtLine(number, err)
 		} else if err != nil {
 			return nil, association.Refuse(phrase.New("books.format"))
 		}

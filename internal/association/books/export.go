@@ -15,6 +15,7 @@ import (
 	"grange/internal/association"
 	"grange/internal/lib/pdf"
 	"grange/internal/lib/phrase"
+	"grange/internal/lib/table"
 )
 
 // Format is a form in which a year is exported.
@@ -40,25 +41,37 @@ type File struct {
 
 // Export writes a year in a language such as "fr"; "" is that of the association.
 func (b Books) Export(ctx context.Context, year int, format Format, language string) (*File, error) {
+	return b.ExportIn(ctx, year, format, language, table.Plain)
+}
+
+// ExportIn is Export with a dialect for the formats that are CSV.
+func (b Books) ExportIn(
+	ctx context.Context, year int, format Format, language string, dialect table.Dialect,
+) (*File, error) {
 	r, err := b.Report(ctx, year)
 	if err != nil {
 		return nil, err
 	}
-	return b.render(r, format, cmp.Or(language, r.profile.Language))
+	return b.render(r, format, cmp.Or(language, r.profile.Language), dialect)
 }
 
-func (b Books) render(r *Report, format Format, language string) (f *File, err error) {
-	const text, table = "text/plain; charset=utf-8", "text/csv; charset=utf-8"
+// Render is Export for a report that was read already, in the association's language.
+func (b Books) Render(r *Report, format Format) (*File, error) {
+	return b.render(r, format, r.profile.Language, table.Plain)
+}
+
+func (b Books) render(r *Report, format Format, language string, dialect table.Dialect) (f *File, err error) {
+	const text, csv = "text/plain; charset=utf-8", "text/csv; charset=utf-8"
 	switch l := b.s.LanguageOf(language); format {
 	case PDF:
 		f = &File{Name: fmt.Sprintf("accounts-%d.pdf", r.Name), MediaType: "application/pdf"}
 		err = r.writePDF(f, l, b.s.Now())
 	case CSV:
-		f = &File{Name: fmt.Sprintf("accounts-%d.csv", r.Name), MediaType: table}
-		err = r.writeCSV(f, l)
+		f = &File{Name: fmt.Sprintf("accounts-%d.csv", r.Name), MediaType: csv}
+		err = r.writeCSV(f, l, dialect)
 	case Entries:
-		f = &File{Name: fmt.Sprintf("entries-%d.csv", r.Name), MediaType: table}
-		err = r.writeEntries(f)
+		f = &File{Name: fmt.Sprintf("entries-%d.csv", r.Name), MediaType: csv}
+		err = r.writeEntries(f, dialect)
 	case FEC:
 		f = &File{Name: siren(r.profile.Registration) + "FEC" + digits(r.Last) + ".txt", MediaType: text}
 		r.writeFEC(&f.Buffer)
@@ -92,17 +105,17 @@ func (r *Report) writePDF(w io.Writer, l phrase.Language, now time.Time) error {
 	return d.Write(w)
 }
 
-func (r *Report) writeCSV(w io.Writer, l phrase.Language) error {
+func (r *Report) writeCSV(w io.Writer, l phrase.Language, dialect table.Dialect) error {
 	rows := [][]string{{"part", "account", "name", strconv.Itoa(r.Name), strconv.Itoa(r.Name - 1)}}
 	for _, t := range r.Tables(l) {
 		for _, row := range t.Rows {
 			rows = append(rows, []string{t.Title, row.Number, row.Name, row.Amount.String(), row.Before.String()})
 		}
 	}
-	return association.WriteTable(w, rows)
+	return table.Write(w, dialect, rows, 3, 4)
 }
 
-func (r *Report) writeEntries(w io.Writer) error {
+func (r *Report) writeEntries(w io.Writer, dialect table.Dialect) error {
 	rows := [][]string{strings.Fields("number date text who amount debit_account credit_account reverses by documents " +
 		"attached")}
 	for _, e := range r.Entries {
@@ -116,7 +129,7 @@ func (r *Report) writeEntries(w io.Writer) error {
 			string(e.Credit), e.Reverses, e.By, strings.Join(hashes, " "), strings.Join(attached, ", "),
 		})
 	}
-	return association.WriteTable(w, rows)
+	return table.Write(w, dialect, rows, 4)
 }
 
 // writeHledger writes a journal that stands alone (hledger_journal(5)).

@@ -1,6 +1,7 @@
 package books
 
 import (
+	"bytes"
 	"encoding/csv"
 	"fmt"
 	"math/rand/v2"
@@ -53,11 +54,13 @@ func (w *world) hledger(journal string, args ...string) map[string]string {
 	cmd.Stdin, cmd.Stderr, cmd.Env = strings.NewReader(journal), w.t.Output(), append(os.Environ(), "LC_ALL=C.UTF-8")
 	out, err := cmd.Output()
 	w.Must(err)
-	rows, err := association.ReadTable(out)
+	reader := csv.NewReader(bytes.NewReader(out))
+	reader.FieldsPerRecord = -1
+	rows, err := reader.ReadAll()
 	w.Must(err)
 	amounts := map[string]string{}
 	for _, row := range rows {
-		amounts[row.Cells[0]] = row.Cells[len(row.Cells)-1]
+		amounts[row[0]] = row[len(row)-1]
 	}
 	return amounts
 }

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"grange/internal/association"
+	"grange/internal/lib/table"
 )
 
 func digits(d Day) string { return strings.ReplaceAll(string(d), "-", "") }
@@ -42,7 +42,7 @@ func (r *Report) writeFEC(w *bytes.Buffer) {
 		if journal == "AN" {
 			day, valid = r.First, r.First
 		}
-		text := cmp.Or(association.AsText(strings.TrimLeft(oneLine(plain.Replace(e.Text+" "+e.Who)), "+-@ ")), e.Number)
+		text := cmp.Or(table.Guard(strings.TrimLeft(oneLine(plain.Replace(e.Text+" "+e.Who)), "+-@ ")), e.Number)
 		if e.Reverses != "" {
 			text = "Contre-passation de " + e.Reverses + " : " + text
 		}

@@ -8,6 +8,7 @@ import (
 
 	"grange/internal/association"
 	"grange/internal/lib/phrase"
+	"grange/internal/lib/table"
 )
 
 // Proposal is what could become of a line of a file.
@@ -66,6 +67,16 @@ type Outcome struct {
 	Notes []phrase.Phrase
 	// Warning is as that of a Report, about any year.
 	Warning *phrase.Phrase
+	// Table is how the file was read; nil for OFX and CAMT.
+	Table *table.Table
+	// Lines are set by TryList only.
+	Lines []TriedLine
+}
+
+// TriedLine is a line of a list, and whether it would become an entry.
+type TriedLine struct {
+	*Proposal
+	Booked bool
 }
 
 func (o *Outcome) note(p *Proposal, what phrase.Phrase) {
@@ -80,7 +91,7 @@ func (o *Outcome) note(p *Proposal, what phrase.Phrase) {
 // Preview reads a file about an account: that of a bank, the payments of HelloAsso, or a list as for ImportList.
 // The same file always gives the same lines in the same order.
 func (b Books) Preview(ctx context.Context, file []byte, account Account) (all []*Proposal, err error) {
-	s, err := readStatement(file)
+	s, err := b.readFile(ctx, file)
 	if err != nil {
 		return nil, err
 	}
@@ -93,40 +104,56 @@ func (b Books) Preview(ctx context.Context, file []byte, account Account) (all [
 
 // Import carries out choices, by the index of their proposals: all or none. Other lines are left for another time.
 func (b Books) Import(ctx context.Context, file []byte, account Account, choices map[int]Choice) (Outcome, error) {
-	return b.importLines(ctx, file, readStatement, account, func(i int, _ *Proposal) Choice { return choices[i] })
+	choose := func(i int, _ *Proposal) Choice { return choices[i] }
+	return b.importLines(ctx, b.change, importJob{file: file, account: account, choose: choose})
 }
 
-// ImportList books all lines of a CSV file with date, text, amount and category, or none. It leaves the register alone.
+// ImportList books all lines of a table with date, text, amount and category, or none. It leaves the register alone.
 func (b Books) ImportList(ctx context.Context, file []byte, account Account) (Outcome, error) {
-	return b.importLines(ctx, file, readList, account, func(_ int, p *Proposal) Choice {
-		c := Choice{Category: p.Category, Who: p.Who}
-		if p.Match != nil {
-			c.Match, c.Same = p.Match.Number, p.Doubt == nil
-		}
-		return c
-	})
+	return b.importLines(ctx, b.change, importJob{file: file, account: account, choose: followList, unattended: true})
 }
 
-func readList(file []byte) (*statement, error) {
-	s, err := readStatement(file)
-	if err != nil || s.origin != fromList {
-		return nil, cmp.Or(err, association.Refuse(phrase.New("books.preview")))
+// TryList is ImportList without storing anything.
+func (b Books) TryList(ctx context.Context, file []byte, account Account) (Outcome, error) {
+	job := importJob{file: file, account: account, choose: followList, unattended: true, listLines: true}
+	return b.importLines(ctx, b.dryRun, job)
+}
+
+func followList(_ int, p *Proposal) Choice {
+	c := Choice{Category: p.Category, Who: p.Who}
+	if p.Match != nil {
+		c.Match, c.Same = p.Match.Number, p.Doubt == nil
 	}
-	s.unattended = true
-	return s, nil
+	return c
+}
+
+type importJob struct {
+	file       []byte
+	account    Account
+	choose     func(int, *Proposal) Choice
+	unattended bool
+	listLines  bool
 }
 
 // importLines reads the file within its step. A node takes one step at a time, so imports that wait hold only bytes.
 func (b Books) importLines(
-	ctx context.Context, file []byte, read func([]byte) (*statement, error), account Account,
-	choose func(int, *Proposal) Choice,
+	ctx context.Context, run func(context.Context, func(*ledger) error) error, job importJob,
 ) (o Outcome, err error) {
-	err = b.change(ctx, func(l *ledger) error {
-		s, err := read(file)
+	choose := job.choose
+	err = run(ctx, func(l *ledger) error {
+		layouts, err := l.Layouts(ctx, statementLayouts)
 		if err != nil {
 			return err
 		}
-		all, err := b.propose(ctx, l, s, account)
+		s, err := readStatement(job.file, b.choices, layouts...)
+		if err != nil {
+			return err
+		}
+		if job.unattended && s.origin != fromList {
+			return association.Refuse(phrase.New("books.preview"))
+		}
+		s.unattended = job.unattended
+		all, err := b.propose(ctx, l, s, job.account)
 		if err != nil {
 			return err
 		}
@@ -142,11 +169,21 @@ func (b Books) importLines(
 			}
 		}
 		for i, p := range all {
+			booked := in.Booked
 			if err := in.carryOut(ctx, p, choose(i, p)); err != nil {
-				return atLine(p.Number, err)
+				return table.AtLine(p.Number, err)
+			}
+			if job.listLines {
+				in.Lines = append(in.Lines, TriedLine{p, in.Booked > booked})
 			}
 		}
 		o = in.Outcome
+		o.Table = s.table
+		if s.table != nil {
+			if err := l.RememberLayout(ctx, statementLayouts, s.table); err != nil {
+				return err
+			}
+		}
 		o.Warning, err = l.warning(ctx, math.MaxInt)
 		return err
 	})
@@ -272,6 +309,9 @@ func (b Books) propose(ctx context.Context, l *ledger, s *statement, account Acc
 		}
 		if p.categorise(l, s, named); !s.unattended && p.admits() {
 			p.doubt(phrase.New("books.admits", p.Party.Name))
+		}
+		if line.unsure != nil {
+			p.refuse(*line.unsure)
 		}
 		all = append(all, p)
 	}

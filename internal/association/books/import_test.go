@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"grange/internal/lib/table"
+
 	"grange/internal/association"
 )
 
@@ -125,7 +127,7 @@ func FuzzAnyFileIsReadOrRefused(f *testing.F) {
 		f.Add([]byte(file))
 	}
 	f.Fuzz(func(t *testing.T, file []byte) {
-		s, _ := readStatement(file)
+		s, _ := readStatement(file, table.Choices{})
 		for _, l := range cmp.Or(s, &statement{}).lines {
 			if l.Day.Time().IsZero() || l.Amount == 0 || association.CheckName("-"+l.Text) != nil {
 				t.Errorf("%+v", l)

@@ -226,7 +226,7 @@ func (l *ledger) checkClosable(ctx context.Context, y *Year) error {
 	return err
 }
 
-// add is the one way into the books. After an error the step must fail.
+// add is the way into the books for all but restored entries. After an error the step must fail.
 func (l *ledger) add(ctx context.Context, e *Entry) error {
 	if e.Amount < 0 {
 		e.Amount, e.Debit, e.Credit = -e.Amount, e.Credit, e.Debit
@@ -238,6 +238,24 @@ func (l *ledger) add(ctx context.Context, e *Entry) error {
 		}
 		e.Who = p.Name
 	}
+	if err := l.check(e); err != nil {
+		return err
+	}
+	y := l.yearOf(e.Day)
+	e.Number, e.By, e.Booked = y.nextNumber(), l.by, l.Today
+	if err := l.post(ctx, y, e); err != nil {
+		return err
+	}
+	if e.Reverses == "" && (y.Count > entriesMax || len(y.Sums)+len(y.Budgets) > accountsMax) {
+		return association.Refuse(phrase.New("affairs.too-many"))
+	}
+	if paid, ok := e.payment(); ok {
+		return l.RecordPayment(ctx, e.Party, paid)
+	}
+	return nil
+}
+
+func (l *ledger) check(e *Entry) error {
 	err := cmp.Or(l.checkOpen(e.Day), e.Debit.check(), e.Credit.check(), association.CheckName(e.Text),
 		association.CheckName(cmp.Or(e.Who, "-")), association.CheckTexts(64, e.Circle))
 	switch {
@@ -248,12 +266,17 @@ func (l *ledger) add(ctx context.Context, e *Entry) error {
 	case e.Debit == e.Credit:
 		return association.Refuse(phrase.New("books.same"))
 	}
-	y := l.yearOf(e.Day)
+	return nil
+}
+
+func (y *Year) nextNumber() string { return fmt.Sprintf("%d-%04d", y.Name, y.Count+1) }
+
+// post appends an entry that has the year's next number, and adds it to the sums.
+func (l *ledger) post(ctx context.Context, y *Year, e *Entry) error {
 	if _, err := l.entries(ctx, y); err != nil {
 		return err
 	}
 	y.entries, y.Count, y.changed = append(y.entries, e), y.Count+1, true
-	e.Number, e.By, e.Booked = fmt.Sprintf("%d-%04d", y.Name, y.Count), l.by, l.Today
 	l.touch(e)
 	y.Sums[e.Debit] += e.Amount
 	y.Sums[e.Credit] -= e.Amount
@@ -264,12 +287,6 @@ func (l *ledger) add(ctx context.Context, e *Entry) error {
 	}
 	if budget := y.Budgets[e.Circle]; e.Circle != "" {
 		y.Budgets[e.Circle] = Budget{budget.Limit, budget.Spent + e.Into(spending)}
-	}
-	if e.Reverses == "" && (y.Count > entriesMax || len(y.Sums)+len(y.Budgets) > accountsMax) {
-		return association.Refuse(phrase.New("affairs.too-many"))
-	}
-	if paid, ok := e.payment(); ok {
-		return l.RecordPayment(ctx, e.Party, paid)
 	}
 	return nil
 }

@@ -130,8 +130,9 @@ func TestAnAccountIsTheSameHoweverItIsWritten(t *testing.T) {
 
 func TestDuesThatAreNotDueAreStillNoGift(t *testing.T) {
 	w := newWorld(t)
-	w.Must(failure(w.Affairs.ImportCSV(t.Context(), mailboxtest.Operator,
-		[]byte("name,since,paid_until\nAda Byron,2020-01-01,2022-12-31"))))
+	w.Must(failure(w.Affairs.ImportRegister(t.Context(), mailboxtest.Operator, association.RegisterFile{
+		Content: []byte("name,since,paid_until\nAda Byron,2020-01-01,2022-12-31"),
+	})))
 	w.equal(w.accept(bankHeader+"2022-01-05,COTISATION ADA BYRON,5\n2022-01-06,ADA BYRON,7"),
 		[]string{"5.00 756 Ada Byron", "7.00 Ada Byron dues-or-gift"})
 	w.equal(w.accept(bankHeader+"2022-02-05,ADA BYRON,5\n2022-02-06,DON ADA BYRON,5\n2022-02-07,ADA BYRON,80"),

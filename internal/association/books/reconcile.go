@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"grange/internal/association"
+	"grange/internal/lib/table"
 )
 
 // Reconciliation compares what an account had at the end of a day. It shows a payment that was doubled or dropped,
@@ -19,7 +20,7 @@ func (r Reconciliation) Difference() Cents { return r.Books - r.Bank }
 
 // Reconcile compares the latest balance that a bank's file states with the books; nil: it states none.
 func (b Books) Reconcile(ctx context.Context, file []byte, account Account) (r *Reconciliation, err error) {
-	s, err := readStatement(file)
+	s, err := b.readFile(ctx, file)
 	if err != nil {
 		return nil, err
 	}
@@ -47,10 +48,10 @@ func (s *statement) noteBalance(day, amount string, parse func(string) (Cents, e
 	}
 }
 
-// noteTitleBalance looks for "Solde au 31/03/2022 1 234,56 €" above the header of a CSV file.
-func (s *statement) noteTitleBalance(titles []association.Row) {
+// noteTitleBalance looks for "Solde au 31/03/2022 1 234,56 €" among the rows of a table that are no payments.
+func (s *statement) noteTitleBalance(titles []table.SkippedRow) {
 	for _, row := range titles {
-		if rest, ok := strings.CutPrefix(oneLine(strings.Join(row.Cells, " ")), "Solde au "); ok {
+		if rest, ok := strings.CutPrefix(oneLine(row.Text()), "Solde au "); ok {
 			day, amount, _ := strings.Cut(rest, " ")
 			s.noteBalance(day, amount, association.ParseCents)
 		}

@@ -6,10 +6,10 @@ import (
 	"html"
 	"slices"
 	"strings"
-	"time"
 
 	"grange/internal/association"
 	"grange/internal/lib/phrase"
+	"grange/internal/lib/table"
 )
 
 // FileMax is the size of the largest file that is imported, in bytes.
@@ -45,7 +45,9 @@ type Line struct {
 	category  string
 	reference string // by which the bank knows it
 	balance   string // of the account after it
-	whole     Cents  // of the payment, if this is one of its two parts
+	// unsure is why the file alone does not tell what the line means; nil: it does.
+	unsure *phrase.Phrase
+	whole  Cents // of the payment, if this is one of its two parts
 }
 
 func (l *Line) wording() wording { return wordingOf(l.Text + " " + l.Who) }
@@ -54,9 +56,10 @@ func (l *Line) wording() wording { return wordingOf(l.Text + " " + l.Who) }
 type statement struct {
 	origin   origin
 	lines    []Line
-	account  string // as the bank calls it
-	currency string // see currencyCode; "": the file does not say
-	signed   bool   // some amount has a plus or a minus
+	table    *table.Table // nil for OFX and CAMT
+	account  string       // as the bank calls it
+	currency string       // see currencyCode; "": the file does not say
+	signed   bool         // some amount has a plus or a minus
 	// unattended: nobody looks at the lines before they are booked.
 	unattended bool
 	// balance is what the account had at the end of balanceDay; "": the file does not say.
@@ -72,23 +75,36 @@ func (s *statement) isAbout(account string) error {
 	return nil
 }
 
-// atLine says where in a file something was refused.
-func atLine(number int, err error) error { return association.Row{Line: number}.Blame(err) }
+// sniffStatement returns fromOFX or fromCAMT with the file's text, or else fromBank.
+func sniffStatement(file []byte) (origin, string, error) {
+	if len(file) == 0 || len(file) > FileMax {
+		return "", "", association.Refuse(phrase.New("affairs.file-size", phrase.Bytes(FileMax)))
+	}
+	if table.IsWorkbook(file) {
+		return fromBank, "", nil
+	}
+	text, err := table.DecodeText(file)
+	switch start := strings.TrimSpace(text); {
+	case strings.HasPrefix(start, "<") && strings.Contains(text, "BkToCstmrStmt>"):
+		return fromCAMT, text, nil
+	case strings.HasPrefix(start, "<") || strings.HasPrefix(start, "OFXHEADER"):
+		return fromOFX, text, nil
+	}
+	return fromBank, "", err
+}
 
 // readStatement finds out what a file is, and reads all of it or nothing. The lines are sorted by day; those without
 // an amount are dropped.
-func readStatement(file []byte) (s *statement, err error) {
-	if len(file) == 0 || len(file) > FileMax {
-		return nil, association.Refuse(phrase.New("affairs.file-size", phrase.Bytes(FileMax)))
-	}
-	text := association.TextOf(file)
-	switch start := strings.TrimSpace(text); {
-	case strings.HasPrefix(start, "<") && strings.Contains(text, "BkToCstmrStmt>"):
+func readStatement(file []byte, choices table.Choices, remembered ...table.Layout) (s *statement, _ error) {
+	kind, text, err := sniffStatement(file)
+	switch {
+	case err != nil:
+	case kind == fromCAMT:
 		s, err = readCAMT(text)
-	case strings.HasPrefix(start, "<") || strings.HasPrefix(start, "OFXHEADER"):
+	case kind == fromOFX:
 		s, err = readOFX(text)
 	default:
-		s, err = readCSV(file)
+		s, err = readTable(file, choices, remembered)
 	}
 	if err != nil {
 		return nil, err
@@ -118,7 +134,7 @@ func readOFX(text string) (*statement, error) {
 		amount, err := parseDecimal(value("TRNAMT"))
 		day, failure := parseDay(fmt.Sprintf("%.8s", value("DTPOSTED")))
 		if err = cmp.Or(failure, err); err != nil {
-			return nil, atLine(number, err)
+			return nil, table.AtLine(number, err)
 		}
 		s.lines = append(s.lines, Line{
 			Number: number, Day: day, Amount: amount, Text: oneLine(value("NAME") + " " + value("MEMO")),
@@ -148,168 +164,6 @@ func parseDecimal(text string) (Cents, error) {
 
 // parseDay drops a time of day. The month never comes first.
 func parseDay(text string) (Day, error) {
-	if i := strings.IndexAny(text, " T"); i >= len("1/1/22") {
-		text = text[:i]
-	}
-	if day, err := association.ParseDay(text); err == nil {
-		return day, nil
-	}
-	for _, layout := range []string{"20060102", "2006/01/02", "02-01-2006", "02/01/06", "02.01.06"} {
-		if t, err := time.Parse(layout, text); err == nil {
-			text = t.Format(time.DateOnly)
-		}
-	}
-	return association.ParseDay(text)
-}
-
-// What headers call the columns, simplified, the best name first.
-const (
-	dayNames = "date du paiement,date,date operation,date d operation,date de l operation,date de comptabilisation," +
-		"date comptable,dateop,booking date,transaction date,buchungstag,day,date de valeur,date de l operation local"
-	textNames = "text,texte,libelle,libelle operation,libelle de l operation,label,description,campagne," +
-		"verwendungszweck,nature de l operation,details,memo,reference"
-	amountNames   = "amount,montant,montant total,montant de l operation,montant operation,montant total ttc,betrag"
-	debitNames    = "debit,paid out"
-	creditNames   = "credit,paid in"
-	categoryNames = "category,categorie"
-	whoNames      = "who,raison sociale,payee,counterparty,tiers,beneficiaire"
-)
-
-const unpaidStates = "en cours,en attente,refuse,rejete,annule,pending,processing,declined,reverted"
-
-// header has the simplified names of the columns.
-type header []string
-
-func (h header) index(names string) int {
-	for name := range strings.SplitSeq(names, ",") {
-		if i := slices.Index(h, name); i >= 0 {
-			return i
-		}
-	}
-	return -1
-}
-
-func (h header) has(names string) bool { return h.index(names) >= 0 }
-
-// findHeader also returns the rows below it. Banks write some lines above their header; a list needs none.
-func findHeader(rows []association.Row) (header, []association.Row) {
-	const linesAbove, columnsMax = 20, 200
-	for i, row := range rows[:min(len(rows), linesAbove)] {
-		if _, err := parseDay(row.Cells[0]); err == nil && len(row.Cells) > 2 && row.Cells[2] != "" {
-			break // a payment must not be skipped as a title
-		}
-		var h header
-		for _, cell := range row.Cells[:min(len(row.Cells), columnsMax)] {
-			name := simplified(cell)
-			for _, unit := range []string{" euros", " euro", " eur", " en"} {
-				name = strings.TrimSuffix(name, unit)
-			}
-			h = append(h, name)
-		}
-		if h.has(dayNames) && h.has(textNames) && (h.has(amountNames) || h.has(debitNames) && h.has(creditNames)) {
-			return h, rows[i+1:]
-		}
-	}
-	if len(rows) == 0 || len(rows[0].Cells) < 3 || !strings.ContainsAny(rows[0].Cells[0], "0123456789") {
-		return nil, nil
-	}
-	return header{"date", "text", "amount", "category"}[:min(len(rows[0].Cells), 4)], rows
-}
-
-func readCSV(file []byte) (*statement, error) {
-	table, err := association.ReadTable(file)
-	if err != nil {
-		return nil, err
-	}
-	h, rows := findHeader(table)
-	s := &statement{origin: fromBank, lines: make([]Line, 0, len(rows))}
-	isClear := func(r association.Row) bool { // unlike "15,70", which may be an amount
-		return len(r.Cells) != 4 || strings.ContainsAny(r.Cells[2], ".,") || !isNumber(r.Cells[3]) || len(r.Cells[3]) > 2
-	}
-	switch {
-	case h == nil || h.has("debit account"): // our own export, whose amounts have no sign
-		return nil, association.Refuse(phrase.New("books.format"))
-	case len(rows) == len(table) && !slices.ContainsFunc(rows, isClear):
-		return nil, rows[0].Blame(association.Refuse(phrase.New("books.cents", rows[0].Cells[3])))
-	case h.has("statut du paiement"):
-		s.origin = fromHelloAsso
-	case h.has(categoryNames) && h.has(amountNames) && len(h) <= 5: // the categories that banks guess are for households
-		s.origin = fromList
-	}
-	for _, row := range rows {
-		if err := s.addRow(h, row.Line, row.Cells); err != nil {
-			return nil, row.Blame(err)
-		}
-	}
-	s.noteTitleBalance(table[:len(table)-len(rows)])
-	s.noteRunningBalance()
-	return s, nil
-}
-
-func (s *statement) addRow(h header, number int, cells []string) (err error) {
-	if len(cells) > len(h) && cmp.Or(cells[len(h):]...) != "" || s.origin == fromList && len(cells) != len(h) {
-		return association.Refuse(phrase.New("books.columns"))
-	}
-	cell := func(names string) string {
-		if i := h.index(names); i >= 0 && i < len(cells) {
-			return oneLine(cells[i])
-		}
-		return ""
-	}
-	cents := func(text string) Cents {
-		amount, failure := association.ParseCents(text)
-		err = cmp.Or(err, failure)
-		return amount
-	}
-	l := Line{Number: number, Text: oneLine(cell(textNames) + " " + cell("informations complementaires"))}
-	if err := s.isIn(cell("currency,devise,wahrung")); err != nil {
-		return err
-	}
-	l.Who = cell(whoNames)
-	if l.Day, err = parseDay(cell(dayNames)); h.has(amountNames) {
-		l.Amount = cents(cell(amountNames))
-	} else {
-		debit := cents(cmp.Or(cell(debitNames), "0")) // some banks give it a sign
-		l.Amount = cents(cmp.Or(cell(creditNames), "0")) - max(debit, -debit)
-	}
-	if among(simplified(cell("sens,direction,type")), "d,debit,out,expense,depense") &&
-		!strings.HasPrefix(cell(amountNames), "+") {
-		l.Amount = min(l.Amount, -l.Amount)
-	}
-	s.signed = s.signed || l.Amount < 0 || strings.HasPrefix(cell(amountNames), "+")
-	if s.origin == fromList {
-		l.category = cell(categoryNames)
-	}
-	if s.origin == fromBank {
-		// Stored sources were made without the columns that follow.
-		l.reference = simplified(l.Text + " " + l.Who)
-		if detail := cell("detail de l ecriture"); strings.HasPrefix(detail, l.Text) {
-			l.Text = detail
-		} else {
-			l.Text = oneLine(l.Text + " " + detail)
-		}
-		l.Who, l.balance = cmp.Or(l.Who, cell("nom de la contrepartie")), cell("balance,solde,saldo")
-		l.reference = cmp.Or(cell("identifiant de transaction"), l.reference)
-		if state := cell("statut,status,state"); among(simplified(state), unpaidStates) {
-			l.Unpaid = state
-		}
-		err = cmp.Or(err, s.isAbout(cell("accountnum,iban du compte")))
-	}
-	if s.origin == fromHelloAsso {
-		l.Who = cmp.Or(l.Who, oneLine(cell("prenom payeur")+" "+cell("nom payeur")))
-		l.Email, l.reference, l.category = cell("email payeur"), cell("reference paiement"), cell("type de campagne")
-		if state := cell("statut du paiement"); !among(simplified(state), "paye,autorise,valide") {
-			l.Unpaid = cmp.Or(state, "?")
-		}
-		gift := l
-		gift.Amount, gift.category = cents(cmp.Or(cell("don supplementaire"), "0")), string(gifts)
-		if gift.Amount > 0 && gift.Amount <= l.Amount {
-			l.whole, gift.whole = l.Amount, l.Amount
-			l.Amount -= gift.Amount
-			s.lines = append(s.lines, l, gift)
-			return err
-		}
-	}
-	s.lines = append(s.lines, l)
-	return err
+	date, _ := table.ParseDate(text, table.DayFirst)
+	return association.ParseDay(cmp.Or(date, text))
 }

@@ -60,24 +60,11 @@ func (s Service) Export(ctx context.Context, p *people.Person, archive *zip.Writ
 
 // parts lists those of all voters for which a person has logged in. It reads every sitting, so it is not for pages.
 func (s Service) parts(ctx context.Context, p *people.Person) (all []Part, _ error) {
-	var ids []string
-	err := s.Affairs.Peek(ctx, listPartition, func(t *association.Step) error {
-		for _, prefix := range []string{Series{Assemblies: true}.key(), Series{}.key()} {
-			err := seriesTable.Scan(ctx, t, prefix, func(_ string, some *[]string) error {
-				ids = append(ids, *some...)
-				return nil
-			})
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	ids, err := s.sittingIDs(ctx)
 	if err != nil {
 		return nil, err
 	}
-	slices.Sort(ids)
-	for _, id := range slices.Compact(ids) {
+	for _, id := range ids {
 		err := s.view(ctx, p, id, func(t step) error {
 			for _, voter := range t.those(func(v *Voter) bool { return v.Person == p.ID }) {
 				part, err := t.part(ctx, voter)

@@ -272,7 +272,7 @@ func showAnnualAccounts(c *request, l *ledger) error {
 }
 
 func exportBooks(c *request, l *ledger) error {
-	file, err := l.books.Export(c.Ctx, l.Year, books.Format(c.Field("format")), c.Language.Code)
+	file, err := l.books.ExportIn(c.Ctx, l.Year, books.Format(c.Field("format")), c.Language.Code, c.CSVDialect())
 	if err != nil {
 		return err
 	}

@@ -3,11 +3,14 @@ package association
 import (
 	"cmp"
 	"encoding/base64"
-	"io"
+	"maps"
 	"strconv"
+	"strings"
 
 	"grange/internal/association/books"
 	"grange/internal/console/shell"
+	"grange/internal/lib/phrase"
+	"grange/internal/lib/table"
 )
 
 // A file of a bank is not stored. Its preview carries it in a hidden field, so any node can take the next step.
@@ -30,6 +33,8 @@ type proposal struct {
 
 type statementPage struct {
 	*ledger
+	// Form is nil for OFX and CAMT.
+	Form               *shell.TableForm
 	Lines              []proposal
 	Unpaid, Differing  []*books.Proposal
 	New, Known, Closed int
@@ -45,8 +50,18 @@ func showStatement(c *request, l *ledger) error {
 	if len(file) == 0 {
 		return c.Show("statement", d)
 	}
-	all, err := l.books.Preview(c.Ctx, file, books.Account(c.Field("account")))
-	if err != nil {
+	reader := l.books.WithChoices(c.TableChoices())
+	t, err := reader.Table(c.Ctx, file)
+	var all []*books.Proposal
+	if err == nil {
+		all, err = reader.Preview(c.Ctx, file, books.Account(c.Field("account")))
+	}
+	if t != nil {
+		d.Form = c.NewTableForm(t, err)
+	}
+	if _, refused := phrase.AsRefusal(err); refused && t != nil { // other choices may help
+		return c.Show("statement", d)
+	} else if err != nil {
 		c.HTTP.PostForm.Del("content") // the page with the refusal asks for another file
 		return err
 	}
@@ -83,7 +98,7 @@ func showStatement(c *request, l *ledger) error {
 		}
 	}
 	if len(d.Lines) == 0 {
-		if d.Balance, err = l.books.Reconcile(c.Ctx, file, books.Account(c.Field("account"))); err != nil {
+		if d.Balance, err = reader.Reconcile(c.Ctx, file, books.Account(c.Field("account"))); err != nil {
 			return err
 		}
 	}
@@ -92,7 +107,7 @@ func showStatement(c *request, l *ledger) error {
 
 // endImport compares the books with the balance in the file, if it has one.
 func endImport(c *request, l *ledger, file []byte, outcome books.Outcome) error {
-	balance, err := l.books.Reconcile(c.Ctx, file, books.Account(c.Field("account")))
+	balance, err := l.books.WithChoices(c.TableChoices()).Reconcile(c.Ctx, file, books.Account(c.Field("account")))
 	if err != nil {
 		return err
 	}
@@ -106,17 +121,26 @@ func importStatement(c *request, l *ledger) error {
 	if err := c.Budget.Take(8 * books.FileMax); err != nil { // the file and the page
 		return err
 	}
-	err := c.ReceiveLongForm(2*books.FileMax, func(_ string, file io.Reader) error {
-		content, err := io.ReadAll(io.LimitReader(file, books.FileMax+1))
-		c.HTTP.PostForm.Set("content", base64.StdEncoding.EncodeToString(content))
+	file, err := c.ReceiveContent(books.FileMax)
+	if err != nil {
 		return err
-	})
-	file, broken := base64.StdEncoding.DecodeString(c.Field("content"))
-	if err != nil || broken != nil {
-		return cmp.Or(err, shell.ErrForm)
 	}
-	if err := c.Budget.Take(books.MemoryPerByte * min(len(file), books.FileMax)); err != nil {
+	size := min(len(file), books.FileMax)
+	if table.IsWorkbook(file) { // it is compressed
+		size = books.FileMax
+	}
+	if err := c.Budget.Take(books.MemoryPerByte * size); err != nil {
 		return err
+	}
+	reader := l.books.WithChoices(c.TableChoices())
+	if c.HTTP.PostForm.Has("table-shown") {
+		t, err := reader.Table(c.Ctx, file)
+		if err != nil || t == nil || !c.TableWasShown(t) {
+			// With other columns, the fields of the lines would be about other payments.
+			maps.DeleteFunc(c.HTTP.PostForm, func(field string, _ []string) bool {
+				return field != "content" && field != "account" && !strings.HasPrefix(field, "table-")
+			})
+		}
 	}
 	choices := map[int]books.Choice{}
 	for _, n := range c.HTTP.PostForm["line"] {
@@ -132,7 +156,7 @@ func importStatement(c *request, l *ledger) error {
 	if !c.HTTP.PostForm.Has("line") {
 		return showStatement(c, l)
 	}
-	outcome, err := l.books.Import(c.Ctx, file, books.Account(c.Field("account")), choices)
+	outcome, err := reader.Import(c.Ctx, file, books.Account(c.Field("account")), choices)
 	if err != nil {
 		return err
 	}

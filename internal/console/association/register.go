@@ -17,6 +17,7 @@ import (
 var registerRoutes = []*route{
 	shell.Page("/register", ourAffairs, inAffairs(showRegister)),
 	shell.Form("/register", "answer", ourAffairs, inAffairs(answerPledge)),
+	shell.Form("/register", "preview", ourAffairs, inAffairs(previewRegister)).Streaming(),
 	shell.Form("/register", "import", ourAffairs, inAffairs(importRegister)).Streaming(),
 	shell.Form("/register", "export", ourAffairs, inAffairs(exportRegister)).Streaming(),
 	shell.Page("/register/party", ourAffairs, inAffairs(showParty)),
@@ -29,7 +30,7 @@ const registerPage = 200
 func showRegister(c *request, a *affairs) error { return showRegisterAfter(c, a, nil) }
 
 // showRegisterAfter also tells what an import has done, if there was one.
-func showRegisterAfter(c *request, a *affairs, imported *association.Imported) error {
+func showRegisterAfter(c *request, a *affairs, imported *association.RegisterImport) error {
 	all, err := a.service.Register(c.Ctx, c.Actor())
 	day, wrong := association.OptionalDay(c.Param("day"))
 	if err = cmp.Or(err, wrong); err != nil {
@@ -41,7 +42,7 @@ func showRegisterAfter(c *request, a *affairs, imported *association.Imported) e
 		Figures        map[association.Status]association.Figures
 		Waiting, Found []*association.Party
 		Next           int
-		Imported       *association.Imported
+		Imported       *association.RegisterImport
 		// Voices are the names of the members for which each login votes.
 		Voices map[string][]string
 	}{Day: cmp.Or(day, a.Today), Query: c.Param("q"), Imported: imported}
@@ -72,22 +73,9 @@ func answerPledge(c *request, a *affairs) error {
 	return c.Saved("/register", a.service.Answer(c.Ctx, c.Actor(), c.Field("party"), status, c.Field("admit") != ""))
 }
 
-func importRegister(c *request, a *affairs) error {
-	if err := a.service.May(c.Actor(), access.AssociationKeepRegister); err != nil {
-		return err
-	}
-	return c.ReceiveFile(association.CSVMax, func(data []byte) error {
-		done, err := a.service.ImportCSV(c.Ctx, c.Actor(), data)
-		if err != nil {
-			return err
-		}
-		return showRegisterAfter(c, a, &done)
-	})
-}
-
 func exportRegister(c *request, a *affairs) error {
 	return c.SendDownload("register-"+string(a.Today)+".csv", "text/csv; charset=utf-8", func(w io.Writer) error {
-		return a.service.ExportCSV(c.Ctx, c.Actor(), w)
+		return a.service.ExportCSV(c.Ctx, c.Actor(), w, c.CSVDialect())
 	})
 }
 

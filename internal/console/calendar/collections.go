@@ -31,6 +31,7 @@ func collectionRoutes(base string) []*route {
 		shell.Form(base+"/settings", "", ownCollections, inCollection(changeCollection)),
 		shell.Form(base+"/settings", "share", ownCollections, inCollection(shareCollection)),
 		shell.Form(base+"/settings", "import", ownCollections, inCollection(importCollection)).Streaming(),
+		shell.Form(base+"/settings", "import-table", ownCollections, inCollection(previewContacts)).Streaming(),
 		shell.Form(base+"/settings", "export", ownCollections, inCollection(exportCollection)).Streaming(),
 		shell.Form(base+"/settings", "delete", ownCollections, inCollection(deleteCollection)),
 		shell.Page(base+"/history", ownCollections, inCollection(showHistory)),
@@ -284,16 +285,18 @@ func shareCollection(c *request, s *shelf) (err error) {
 }
 
 func importCollection(c *request, s *shelf) error {
-	return c.ReceiveFile(calendar.ImportMax, func(data []byte) error {
-		n, err := s.In.Import(c.Ctx, data)
-		if err != nil || n.Stored+n.Refused == 0 {
-			return cmp.Or(err, ical.ErrSyntax)
-		}
-		if len(n.Notes) > 0 { // they do not fit into an address
-			return showCollectionAfter(c, s, n)
-		}
-		return c.Redirect(s.About("/settings", "done", n.Stored))
-	})
+	return c.ReceiveFile(calendar.ImportMax, func(data []byte) error { return importContent(c, s, data) })
+}
+
+func importContent(c *request, s *shelf, data []byte) error {
+	n, err := s.In.Import(c.Ctx, data)
+	if err != nil || n.Stored+n.Refused == 0 {
+		return cmp.Or(err, ical.ErrSyntax)
+	}
+	if len(n.Notes) > 0 { // they do not fit into an address
+		return showCollectionAfter(c, s, n)
+	}
+	return c.Redirect(s.About("/settings", "done", n.Stored))
 }
 
 func exportCollection(c *request, s *shelf) error {

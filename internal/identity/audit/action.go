@@ -131,6 +131,7 @@ const (
 // What is done about the association's own affairs.
 const (
 	AffairsChanged  Action = "affairs changed"
+	AffairsExported Action = "affairs exported"
 	OfficeGiven     Action = "office given"
 	OfficeTaken     Action = "office taken"
 	RegisterChanged Action = "register changed"

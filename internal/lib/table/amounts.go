@@ -118,6 +118,6 @@ func (t *Table) settleDecimalMark(chosen, remembered DecimalMark) {
 	case remembered != "":
 		t.DecimalMark = remembered
 	default:
-		t.ask(example.Line, phrase.New("table.decimal-mark", example.Text))
+		t.ask(example.Line, phrase.New("table.decimal-mark", example.Text), "--decimal-mark comma or point")
 	}
 }

@@ -111,7 +111,7 @@ func (t *Table) settleDateOrder(chosen, remembered DateOrder) {
 		t.DateOrder = DayFirst
 	case monthFirst && example.Text != "" && t.separator == ';' && remembered != MonthFirst:
 		// Semicolons come from countries that put the day first, so this may be one mistyped date.
-		t.ask(example.Line, phrase.New("table.date-order", example.Text))
+		t.ask(example.Line, phrase.New("table.date-order", example.Text), "--date-order dmy or mdy")
 	case monthFirst:
 		t.DateOrder = MonthFirst
 		t.guesses = append(t.guesses, phrase.New("table.month-first"))

@@ -2,6 +2,7 @@ package table
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -230,6 +231,23 @@ func (t *Table) detectColumns() {
 	}
 }
 
+// dropInapplicable leaves out the guessed columns of fields that do not apply to this table.
+func (t *Table) dropInapplicable() {
+	for _, f := range t.Schema.Fields {
+		if f.Applies == nil || !t.Has(f.Name) || f.Applies(t) {
+			continue
+		}
+		for _, i := range t.columnsOf[f.Name] {
+			c := &t.Columns[i]
+			c.guessed = ""
+			if !c.Chosen {
+				c.Field = ""
+			}
+		}
+		t.indexColumns()
+	}
+}
+
 func (t *Table) indexColumns() {
 	t.columnsOf = map[string][]int{}
 	for i, c := range t.Columns {
@@ -266,12 +284,14 @@ func (t *Table) columnProblem() error {
 	for _, c := range t.Columns {
 		first := slices.Index(fields, c.Field)
 		if c.Field != "" && first >= 0 && !t.Schema.field(c.Field).Repeatable {
-			return refuse(phrase.New("table.column-twice", t.Columns[first].Label(), c.Label()))
+			return refuseWithFlags(phrase.New("table.column-twice", t.Columns[first].Label(), c.Label()),
+				fmt.Sprintf("--column %d=%s", c.Number, Ignore))
 		}
 		fields = append(fields, c.Field)
 	}
-	if missing := t.Schema.missingFields(fields); missing != nil {
-		return refuse(phrase.New("table.no-column", missing[0], listOf(t.labels(func(Column) bool { return true }))))
+	if missing := t.MissingField(); missing != "" {
+		return refuseWithFlags(phrase.New("table.no-column", listOf(t.labels(func(Column) bool { return true }))),
+			"--column COLUMN="+missing)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -24,7 +25,7 @@ func Parse(data []byte, schema *Schema, choices Choices, remembered ...Layout) (
 	if len(data) > MaxBytes {
 		return nil, refuse(phrase.New("table.file-size", phrase.Bytes(MaxBytes)))
 	}
-	if err := choices.check(); err != nil {
+	if err := choices.check(schema); err != nil {
 		return nil, err
 	}
 	p := &parser{schema: schema, index: newHeadingIndex(schema), choices: choices, remembered: remembered}
@@ -122,6 +123,7 @@ func (p *parser) interpret(t *Table, rows []Row) error {
 		return err
 	}
 	t.indexColumns()
+	t.dropInapplicable()
 	t.classifyRows(header, p.choices.Lines)
 	t.detectColumns()
 	for i := range t.Columns {
@@ -181,7 +183,8 @@ func (p *parser) splitAtHeader(t *Table, rows []Row) (headings []string, _ error
 // checkRows asks about doubtful rows, and about CSV records that an unquoted separator has made too long.
 func (t *Table) checkRows() {
 	if i := slices.IndexFunc(t.Skipped, func(r SkippedRow) bool { return r.Kind == DoubtfulRow }); i >= 0 {
-		t.ask(t.Skipped[i].Line, phrase.New("table.doubtful", excerpt(t.Skipped[i].Text())))
+		row := t.Skipped[i]
+		t.ask(row.Line, row.Reason(), fmt.Sprintf("--include-lines %d or --exclude-lines %[1]d", row.Line))
 	}
 	if t.IsWorkbook || t.Width == 0 {
 		return
@@ -189,7 +192,7 @@ func (t *Table) checkRows() {
 	for _, r := range t.Records {
 		for i := t.Width; i < len(r.Cells); i++ {
 			if r.Cells[i] != "" && !t.Columns[i].Chosen {
-				t.ask(r.Line, phrase.New("table.cells"))
+				t.ask(r.Line, phrase.New("table.cells"), "")
 				return
 			}
 		}

@@ -36,6 +36,7 @@ const (
 	groupWords = "membres,membre,adherents,adherent,adherentes,adhesions,anciens,anciennes,nouveaux,actifs,inactifs," +
 		"usagers,benevoles,salaries,sympathisants,donateurs,bienfaiteurs,demissionnaires,demissions,radies,decedes," +
 		"partis,sortis,invites,personnes,contacts,cotisation,cotisations,bureau,conseil d administration,en attente," +
+		"section,groupe,equipe,saison,jeunes,adultes,enfants,familles,associations,autres,others,group,team,juniors," +
 		"a relancer,members,member,former,users,volunteers,staff,guests,donors,supporters,alumni,honorary,inactive," +
 		"resigned,lapsed,people,board,committee,waiting list,rows,records,lignes,mitglieder,ehemalige,vorstand"
 )

@@ -52,6 +52,8 @@ type Field struct {
 	// Detect recognizes a column by its distinct values, if no heading matches; nil: it does not. It may use
 	// the records, and the fields that were found by their headings.
 	Detect func(t *Table, values []string) bool
+	// Applies reports whether a column that was found by its heading is used; nil: it is. Fields are asked in order.
+	Applies func(*Table) bool
 	// Vocabulary limits the field to a few meanings; nil: it is free text.
 	Vocabulary *Vocabulary
 }
@@ -101,6 +103,18 @@ type Choices struct {
 	Layout
 }
 
+// LineChoices returns the value of Choices.Lines that includes some lines and leaves others out.
+func LineChoices(include, exclude []int) map[int]bool {
+	lines := map[int]bool{}
+	for _, line := range include {
+		lines[line] = true
+	}
+	for _, line := range exclude {
+		lines[line] = false
+	}
+	return lines
+}
+
 // Layout is the part of Choices that holds for every file with the same header.
 type Layout struct {
 	// Header is a Table.Fingerprint. If it is set, the layout applies only to a table with that fingerprint.
@@ -127,7 +141,27 @@ func Remember(layouts []Layout, l Layout, limit int) []Layout {
 	return kept[:min(len(kept), limit)]
 }
 
-func (c Choices) check() error {
+// meanings lists those of all vocabularies.
+func (s *Schema) meanings() (all []string) {
+	if s.Sections != nil {
+		all = slices.Clone(s.Sections.Meanings)
+	}
+	for _, f := range s.Fields {
+		if f.Vocabulary != nil {
+			all = append(all, f.Vocabulary.Meanings...)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+func (c Choices) check(s *Schema) error {
+	meanings := s.meanings()
+	for _, meaning := range c.Values {
+		if !slices.Contains(meanings, meaning) {
+			return errChoice(meaning, meanings)
+		}
+	}
 	switch {
 	case c.Encoding != "" && !slices.Contains(Encodings, c.Encoding):
 		return errChoice(c.Encoding, Encodings)

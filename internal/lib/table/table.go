@@ -1,6 +1,7 @@
 package table
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 
@@ -47,10 +48,49 @@ type Example struct {
 	Text string
 }
 
-func (t *Table) ask(line int, what phrase.Phrase) {
+// ask notes a question. flags tells how the command line answers it; the console has a form for that.
+func (t *Table) ask(line int, what phrase.Phrase, flags string) {
 	if t.question == nil {
-		t.question = refuse(linePhrase(line, what))
+		t.question = refuseWithFlags(linePhrase(line, what), flags)
 	}
+}
+
+func refuseWithFlags(why phrase.Phrase, flags string) error {
+	e := &phrase.Error{Phrase: why}
+	if flags != "" {
+		e.Detail = why.String() + " (" + flags + ")"
+	}
+	return e
+}
+
+// MissingField returns a required field that has no column, or "".
+func (t *Table) MissingField() string {
+	if missing := t.Schema.missingFields(slices.Collect(maps.Keys(t.columnsOf))); missing != nil {
+		return missing[0]
+	}
+	return ""
+}
+
+// FirstRows returns the rows down to the header and the first records, at most limit besides the header.
+func (t *Table) FirstRows(limit int) (rows []Row) {
+	for _, r := range t.Skipped[:min(len(t.Skipped), limit)] {
+		rows = append(rows, r.Row)
+	}
+	for _, r := range t.Records[:min(len(t.Records), limit)] {
+		rows = append(rows, r.Row)
+	}
+	byLine := func(a, b Row) int { return a.Line - b.Line }
+	slices.SortFunc(rows, byLine)
+	rows = rows[:min(len(rows), limit)]
+	if t.HeaderLine != NoHeader {
+		header := Row{Line: t.HeaderLine}
+		for _, c := range t.Columns {
+			header.Cells = append(header.Cells, c.Heading)
+		}
+		rows = append(rows, header)
+		slices.SortFunc(rows, byLine)
+	}
+	return rows
 }
 
 // Problem returns the first thing that the user has to settle before the records may be used, or nil.
@@ -173,6 +213,22 @@ func (t *Table) Layout() Layout {
 	}
 	l.DecimalMark = t.DecimalMark
 	return l
+}
+
+// Digest changes with everything that decides how the records are read. A form keeps it to tell whether the choices
+// that come back are those whose effect was shown.
+func (t *Table) Digest() string {
+	parts := []string{t.Sheet, t.Encoding, strconv.Itoa(t.HeaderLine), string(t.DateOrder), string(t.DecimalMark)}
+	for _, c := range t.Columns {
+		parts = append(parts, c.Field)
+	}
+	for _, v := range t.Values {
+		parts = append(parts, v.Meaning)
+	}
+	for _, r := range t.Skipped {
+		parts = append(parts, strconv.Itoa(r.Line), string(r.Kind))
+	}
+	return fingerprint(append(parts, strconv.FormatBool(t.Problem() == nil)))
 }
 
 // Record is a row with data.

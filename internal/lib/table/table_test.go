@@ -116,7 +116,7 @@ func TestCSVAsProgramsReallyWriteIt(t *testing.T) {
 		"nom,code\n\"Jo,1\n\"Al\",2":       "line 2: its quotation marks",
 		"code,nom\n1,Roy, Jo":              "line 2: it has more cells",
 		"nom,mail,courriel\nJo,a@x,b@x":    `"mail" and "courriel" mean the same`,
-		"Liste\nQui;Mail\nJo;j@x":          `hold "name": choose one of Qui, Mail`,
+		"Liste\nQui;Mail\nJo;j@x":          `Qui, Mail (--column COLUMN=name)`,
 		" \n;;\n":                          "empty",
 		"%PDF-1.7":                         "is PDF",
 		"<html><table>":                    "is HTML",
@@ -146,7 +146,7 @@ func TestNotesAndTotalsAreNoRecords(t *testing.T) {
 	})
 	checkRefused(t, map[string]string{
 		top + "Lyon\nLéa Roy;l@x":            `line 3: "Lyon" may be a heading`,
-		top + "\nSection Nord\nLéa Roy;l@x":  `line 4: "Section Nord" may be a heading`,
+		top + "\nLes Lilas\nLéa Roy;l@x":     `line 4: "Les Lilas" may be a heading`,
 		top + "Marie Bureau":                 `line 3: "Marie Bureau" may be a heading`,
 		top + "Sympathisants\nLéa Roy;l@x":   `line 4: it stands under "Sympathisants"`,
 		"Nom;Statut\nJo;actif\nAl;honoraire": `line 3: "honoraire" is not known in the column Statut`,
@@ -160,8 +160,9 @@ func TestNotesAndTotalsAreNoRecords(t *testing.T) {
 
 func TestDatesInTheirUsualSpellings(t *testing.T) {
 	for _, text := range []string{
-		"2026-03-05", "2026/3/5", "20260305", "5/3/26", "05.03.2026", "5. 3. 2026", "05-03-2026 18:23", "2026-03-05T10:00:00Z",
-		"5 mars 2026", "jeudi 5 mars 2026", "05-Mar-26", "March 5th, 2026", "Thu, Mar 5, 2026", "5. März 2026",
+		"2026-03-05", "2026/3/5", "20260305", "5/3/26", "05.03.2026", "5. 3. 2026", "05-03-2026 18:23",
+		"2026-03-05T10:00:00Z", "5 mars 2026", "jeudi 5 mars 2026",
+		"05-Mar-26", "March 5th, 2026", "Thu, Mar 5, 2026", "5. März 2026",
 	} {
 		if got, _ := table.ParseDate(text, table.DayFirst); got != "2026-03-05" {
 			t.Errorf("%q: got %q", text, got)
@@ -209,6 +210,10 @@ func TestChoicesAreRememberedForTheSameHeaderOnly(t *testing.T) {
 	const other = "Qui;Quand;Nom\nJo;01/02/2020;x"
 	if got := read(other, table.Choices{Layout: first.Layout()}, layouts...); got != "2:x" {
 		t.Errorf("another header: got %s", got)
+	}
+	mistyped := table.Choices{Layout: table.Layout{Values: map[string]string{"actif": "aus"}}}
+	if got := read("Nom;Statut\nJo;actif", mistyped); got != `"aus" is not one of: in, out` {
+		t.Errorf("an unknown meaning: got %s", got)
 	}
 	for columns, want := range map[[2]string]string{{"Wer", "name"}: "Qui, Quand", {"Qui", "who"}: "name, email"} {
 		choices := table.Choices{Layout: table.Layout{Columns: map[string]string{columns[0]: columns[1]}}}

@@ -2,7 +2,9 @@ package table
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
 	"grange/internal/lib/phrase"
 )
@@ -49,16 +51,17 @@ func (t *Table) settleValues(chosen ...map[string]string) {
 			}
 		}
 		if !ok {
-			t.ask(r.Line, phrase.New("table.many-values", maxValues))
+			t.ask(r.Line, phrase.New("table.many-values", maxValues), "")
 			return
 		}
 	}
 	for _, v := range t.Values {
+		flag := fmt.Sprintf("--value %q", v.Text+"="+strings.Join(v.Meanings, "|"))
 		switch {
 		case v.Meaning == "" && v.Field == "":
-			t.ask(v.Line, phrase.New("table.section", v.Text, listOf(v.Meanings)))
+			t.ask(v.Line, phrase.New("table.section", v.Text), flag)
 		case v.Meaning == "":
-			t.ask(v.Line, phrase.New("table.value", v.Text, t.Column(v.Field).Label(), listOf(v.Meanings)))
+			t.ask(v.Line, phrase.New("table.value", v.Text, t.Column(v.Field).Label()), flag)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"grange/internal/migrate/mailboxes"
+	"grange/internal/migrate/register"
 )
 
 // Plan is the content of a plan file.
@@ -18,7 +19,7 @@ type Plan struct {
 
 	// 4. Calendars, Files
 
-	// 5. Register
+	Register []register.Config `toml:"register,omitempty"`
 }
 
 // addSources lists the sources in the order in which they run: people first, because the others refer to them.
@@ -31,7 +32,7 @@ func (p *Plan) addSources(list *sourceList) {
 
 	// 4. calendars, files
 
-	// 5. register
+	addEntries(list, "register", p.Register, register.New)
 }
 
 // exportAreas exports each area, and fills the plan with the entries that read it back.
@@ -44,5 +45,5 @@ func (p *Plan) exportAreas(ctx context.Context, e *exporter) {
 
 	// 4. calendars, files
 
-	// 5. register
+	p.Register = exportArea(ctx, e, "association", register.Export)
 }

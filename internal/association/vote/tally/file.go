@@ -103,6 +103,10 @@ func Read(from io.Reader, given Rules) (*File, error) {
 	if err := lines.Err(); err != nil {
 		return nil, fmt.Errorf("line %d: %w", number, err)
 	}
+	return r.finish()
+}
+
+func (r *reader) finish() (*File, error) {
 	if len(r.Ballots) == 0 {
 		return nil, errors.New("there are no ballots")
 	}
