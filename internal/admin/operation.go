@@ -58,6 +58,7 @@ type apiSection struct {
 var sections = []*apiSection{
 	healthSection, nodeSection, layoutSection, workerSection, accountSection, kmsSection, bucketSection, siteSection,
 	dnsSection, mailSection, peopleSection, oidcSection, associationSection,
+	davMigrationSection,
 }
 
 // declare adds an operation to the API.

@@ -83,6 +83,9 @@ func (c *Collection) Event(ctx context.Context, o *Object, instance time.Time, z
 	return e, e.who.err
 }
 
+// UnknownZone is the name of a time zone in the event that is not known, or "". Its times may then be shown wrongly.
+func (e *Event) UnknownZone() string { return e.whole.UnknownZone() }
+
 func (e *Event) read() Details {
 	p := e.Part
 	d := Details{
@@ -93,6 +96,7 @@ func (e *Event) read() Details {
 	for name := range strings.FieldsSeq("RRULE RDATE EXRULE EXDATE RECURRENCE-ID") {
 		delete(single.Props, name)
 	}
+	ical.SetValue(alone.Calendar, ical.CalendarZone, ical.Value(e.whole.Calendar, ical.CalendarZone))
 	alone.Calendar.Children = append(partsOf(e.whole.Calendar, "VTIMEZONE"), single)
 	if in, _ := alone.Instances(time.Time{}, time.Time{}, e.zone); len(in) > 0 { // one is never too many
 		d.Start, d.End, d.AllDay = in[0].Start.In(e.zone), in[0].End.In(e.zone), in[0].AllDay

@@ -34,6 +34,7 @@ const (
 	fileKeys     = "f/" // attachment
 	chunkKeys    = "g/" // attachment, number
 	usedKeys     = "l/" // link
+	markKeys     = "m/" // kind, name: what a migration copied of a collection
 	holderKeys   = "r/" // attachment, collection, name
 	stampKeys    = "v/" // hash of what a message is about
 	waitingKeys  = "w/" // stamp
@@ -45,6 +46,9 @@ const (
 	changes  = "s" // sequence number
 	versions = "v" // sequence number: the object before that change
 	blobs    = "p" // id, number of the chunk
+
+	objectMarks = "m" // name: what a migration copied
+	queue       = "q" // name: a migration's change that waits for the owner's key
 )
 
 func (h *head) key(table, rest string) string { return contentKeys + h.ID + "/" + table + "/" + rest }
@@ -81,6 +85,7 @@ type counts struct {
 	Objects   int   `json:"n,omitempty"`
 	Sequence  int64 `json:"s,omitempty"` // of the last change
 	Forgotten int64 `json:"f,omitempty"` // changes up to this one
+	Queued    int   `json:"q,omitempty"` // changes of a migration; it needs format.Five
 }
 
 // head is a collection.

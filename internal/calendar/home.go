@@ -40,6 +40,10 @@ func (s *Service) Home(ctx context.Context, p *people.Person, keys [][]byte) (*H
 	if err == nil && (a.byName(Inbox, InboxName) == nil || !a.opens(a.byName(Inbox, InboxName))) {
 		err = h.change(ctx, a.owner, (*step).furnish)
 	}
+	if err == nil && a.find(a.hasQueued) != nil {
+		err = s.applyQueued(ctx, a)
+		h.readAnew(ctx)
+	}
 	if err == nil && (a.Waiting > a.Locked || a.Waiting > 0 && a.Keys != len(keys)) {
 		err = h.takeWaiting(ctx)
 	}
@@ -88,22 +92,33 @@ func (h *Home) change(ctx context.Context, o Owner, f func(*step) error) error {
 		t.memory = h.memory // one request must not wait for itself
 		return f(t)
 	})
-	h.request.End()
-	h.request = h.s.o.Store.Begin(ctx, store.RequestOptions{})
-	clear(h.accounts)
+	h.readAnew(ctx)
 	return err
 }
 
+func (h *Home) readAnew(ctx context.Context) {
+	h.request.End()
+	h.request = h.s.o.Store.Begin(ctx, store.RequestOptions{})
+	clear(h.accounts)
+}
+
 // furnish gives a person her first collections, and new ones when she has lost the key to those. The locked ones stay,
-// so that her phone keeps its copies.
+// so that her phone keeps its copies. What a migration has brought under one of the first names serves as that one.
 func (t *step) furnish() error {
-	if inbox := t.byName(Inbox, InboxName); inbox != nil {
+	inbox := t.byName(Inbox, InboxName)
+	if inbox != nil {
 		if t.opens(inbox) {
 			return nil
 		}
 		t.purge(inbox)
 	}
 	for kind, name := range map[Kind]string{Calendar: FirstCalendar, AddressBook: FirstAddressBook, Inbox: InboxName} {
+		if migrated := t.byName(kind, name); inbox == nil && migrated != nil && t.opens(migrated) {
+			if kind == Calendar {
+				t.Default = migrated.ID
+			}
+			continue
+		}
 		if err := t.addFirst(kind, name); err != nil {
 			return err
 		}
@@ -115,11 +130,7 @@ func (t *step) addFirst(kind Kind, name string) error {
 	if t.byName(kind, name) != nil {
 		name = NewID()
 	}
-	h := &head{Kind: kind, Name: name}
-	title := map[Kind]phrase.Phrase{
-		Calendar: phrase.New("first-calendar"), AddressBook: phrase.New("first-contacts"), Inbox: phrase.New("first-inbox"),
-	}
-	h.Properties.DisplayName = say(t.s.language(t.owner.person), title[kind])
+	h := &head{Kind: kind, Name: name, Properties: Properties{DisplayName: t.firstTitle(kind)}}
 	err := t.add(h)
 	if kind == Calendar {
 		t.Default = h.ID
@@ -127,11 +138,22 @@ func (t *step) addFirst(kind Kind, name string) error {
 	return err
 }
 
+// firstTitle is what a person's first collection of a kind is called in her language.
+func (a *account) firstTitle(kind Kind) string {
+	title := map[Kind]phrase.Phrase{
+		Calendar: phrase.New("first-calendar"), AddressBook: phrase.New("first-contacts"), Inbox: phrase.New("first-inbox"),
+	}
+	return say(a.s.language(a.owner.person), title[kind])
+}
+
 // add makes a collection. That of a person is private, unless the service has to write into it while she is away.
-func (t *step) add(h *head) (err error) {
+func (t *step) add(h *head) error { return t.addWithPrivacy(h, true) }
+
+func (t *step) addWithPrivacy(h *head, private bool) (err error) {
 	secret := seal.NewKey()
 	h.ID, h.Created, h.Key = NewID()[:16], t.now, secret[:]
-	if h.Private = !t.owner.IsGroup() && h.Room == "" && h.Feed == nil; h.Private {
+	h.Private = private && !t.owner.IsGroup() && h.Room == "" && h.Feed == nil
+	if h.Private {
 		h.Key, err = t.owner.person.SealTo(h.Key, keyPlace)
 	}
 	t.heads = append(t.heads, h)
@@ -223,6 +245,20 @@ func (h *Home) Open(ctx context.Context, kind Kind, name string) (*Collection, e
 		return c, err
 	}
 	a, err := h.own(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return h.collection(ctx, a, a.byName(kind, name))
+}
+
+// OpenOf finds a collection by its owner's login and its name in the owner's home. It is ErrNotFound unless the person
+// of this home has a right in it.
+func (h *Home) OpenOf(ctx context.Context, login string, kind Kind, name string) (*Collection, error) {
+	o, err := h.s.ownerByLogin(login)
+	if err != nil {
+		return nil, err
+	}
+	a, err := h.account(ctx, o)
 	if err != nil {
 		return nil, err
 	}

@@ -54,7 +54,8 @@ func TestAnImportNamesWhatItLeavesOut(t *testing.T) {
 		event("d", "DTSTART;TZID=Atlantis:20900603T100000", "SUMMARY:Dive"),
 		[]byte("BEGIN:VCALENDAR\nBEGIN:VEVENT\nUID:cut-off\n"),
 	))
-	w.has(got, "2 stored, 3 refused", "!Choir", "Dentist: Left out: one of its dates", "Pills (2090-06-02): Left out: it rep",
+	w.has(got, "2 stored, 3 refused", "!Choir", "Dentist: Left out: one of its dates",
+		"Pills (2090-06-02): Left out: it rep",
 		"Dive (2090-06-03): Imported, but the time zone “Atlantis” is unknown", "cut-off: Left out: it is damaged")
 
 	book := w.open("ada", calendar.AddressBook, calendar.FirstAddressBook)
@@ -62,7 +63,8 @@ func TestAnImportNamesWhatItLeavesOut(t *testing.T) {
 		append(card("1", "FN:Zoé"), "BEGIN:VLIST\nUID:l\nFN:Tenors\nEND:VLIST\n"...))
 	w.Must(err)
 	w.has(w.importInto(book, file), "1 stored, 1 refused; Tenors: Left out: it is a list")
-	w.has(w.importInto(book, cardWithPhoto("2", "Max", calendar.MaxContactBytes)), "1 stored, 0 refused; Max: Imported without")
+	w.has(w.importInto(book, cardWithPhoto("2", "Max", calendar.MaxContactBytes)),
+		"1 stored, 0 refused; Max: Imported without")
 	w.has(w.text(book), "FN:Zoé", "TEL:0100", "!PHOTO")
 }
 
@@ -81,7 +83,8 @@ func TestTakeoutIsImportedAsItComes(t *testing.T) {
 		"Takeout/Tasks/Tasks.json", "{}",
 	)
 	events := w.Calendar("ada")
-	w.has(w.importInto(events, archive), "2 stored", "vide.ics: Left out: it is damaged", "Amis.vcf: Not read: these are contacts",
+	w.has(w.importInto(events, archive), "2 stored", "vide.ics: Left out: it is damaged",
+		"Amis.vcf: Not read: these are contacts",
 		"Tasks.json: Not read", "!archive_browser")
 	w.is(w.agenda(events), "[1/09 2/09]")
 	book := w.open("ada", calendar.AddressBook, calendar.FirstAddressBook)
@@ -92,7 +95,8 @@ func TestTakeoutIsImportedAsItComes(t *testing.T) {
 	w.has(w.text(book), base64.StdEncoding.EncodeToString([]byte("her picture")), "!photos.invalid")
 
 	w.fails(errOf(book.Import(t.Context(), archive[:len(archive)/2])), calendar.ErrArchive)
-	w.has(w.importInto(book, zipOf("huge.vcf", strings.Repeat("\n", calendar.ImportMax+1))), "huge.vcf: Left out: it is too large")
+	w.has(w.importInto(book, zipOf("huge.vcf", strings.Repeat("\n", calendar.ImportMax+1))),
+		"huge.vcf: Left out: it is too large")
 }
 
 func TestAContactKeepsAPhotoOfSeveralMegabytes(t *testing.T) {
@@ -117,7 +121,8 @@ func TestAContactKeepsAPhotoOfSeveralMegabytes(t *testing.T) {
 	w.Must(book.ForgetHistory(ctx))
 	holds(first)
 	w.has(w.stored(), "!QUJD")
-	w.fails(errOf(book.Put(ctx, "2.vcf", cardWithPhoto("2", "Max", calendar.MaxContactBytes), always)), calendar.ErrTooLarge)
+	w.fails(errOf(book.Put(ctx, "2.vcf", cardWithPhoto("2", "Max", calendar.MaxContactBytes), always)),
+		calendar.ErrTooLarge)
 
 	w.Must(book.Remove(ctx, "1.vcf", always))
 	w.has(w.stored(), book.ID+"/p/")

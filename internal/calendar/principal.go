@@ -100,12 +100,13 @@ func (s *Service) addressesOf(p *people.Person) ([]string, error) {
 // Addresses are those by which she is invited, the best first, without "mailto:". There is at least one.
 func (h *Home) Addresses() ([]string, error) { return h.s.addressesOf(h.Person) }
 
-// IsCalled also knows her earlier names, which her devices still have in their addresses.
+// IsCalled also knows her earlier names, which her devices still have in their addresses, and the UUID that
+// Nextcloud takes from LDAP for a name.
 func (h *Home) IsCalled(name string) bool {
-	if name == h.Person.Name {
+	if name == h.Person.Name || strings.EqualFold(name, h.Person.UUID()) {
 		return true
 	}
-	o, err := h.s.ownerByName(name)
+	o, err := h.s.ownerByLogin(name)
 	return err == nil && o.ID == h.Person.ID
 }
 

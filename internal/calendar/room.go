@@ -53,7 +53,15 @@ func (h *Home) CreateRoom(ctx context.Context, owner, name string, p Properties)
 	if err != nil {
 		return nil, err
 	}
-	err = h.amend(ctx, func(a *people.Amendment) error {
+	if err := h.s.registerRoom(ctx, h.actor(), name, room{owner, c.ID}); err != nil {
+		return nil, errors.Join(err, c.Delete(ctx))
+	}
+	return c, nil
+}
+
+// registerRoom makes a name lead to a room. The errors are ErrExists and ErrTooMany.
+func (s *Service) registerRoom(ctx context.Context, by people.Actor, name string, r room) error {
+	return s.o.People.Amend(ctx, by, func(a *people.Amendment) error {
 		names, err := settingNames(a.View, roomSetting)
 		if err != nil || len(names) >= roomsMax {
 			return cmp.Or(err, ErrTooMany)
@@ -62,16 +70,12 @@ func (h *Home) CreateRoom(ctx context.Context, owner, name string, p Properties)
 		if err != nil {
 			return err
 		}
-		if exists, err := h.s.exists(ctx, before.Owner, before.Collection); exists || err != nil {
+		if exists, err := s.exists(ctx, before.Owner, before.Collection); exists || err != nil {
 			return cmp.Or(err, ErrExists)
 		}
-		a.Set(roomSetting+name, db.Encode(&room{owner, c.ID}), revision)
+		a.Set(roomSetting+name, db.Encode(&r), revision)
 		return nil
 	})
-	if err != nil {
-		return nil, errors.Join(err, c.Delete(ctx))
-	}
-	return c, nil
 }
 
 // exists tells whether a collection is there now, or can be brought back.

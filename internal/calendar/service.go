@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -90,6 +91,14 @@ type Owner struct {
 // IsGroup tells which it is.
 func (o Owner) IsGroup() bool { return o.group != nil }
 
+// OldName is the name at the server from which the owner was migrated, or else the present one.
+func (o Owner) OldName() string {
+	if o.IsGroup() {
+		return o.group.ExternalName()
+	}
+	return o.person.ExternalName()
+}
+
 func (o Owner) active() bool { return o.person == nil || o.person.State == people.Active }
 
 func personOwner(p *people.Person) Owner { return Owner{p.ID, p.Name, p.Label(), p.Account, p, nil} }
@@ -117,6 +126,19 @@ func (s *Service) ownerByName(name string) (Owner, error) {
 		return Owner{}, notFound(err)
 	}
 	return s.owner(ownerID)
+}
+
+// ownerByLogin is ownerByName for what somebody logged in with at an old server, which may be a mail address.
+func (s *Service) ownerByLogin(login string) (Owner, error) {
+	o, err := s.ownerByName(strings.ToLower(login))
+	if !errors.Is(err, ErrNotFound) || !isAddress(login) {
+		return o, err
+	}
+	personID, err := mta.PersonAt(s.o.Catalog.View(), Address(login))
+	if err != nil || personID == "" {
+		return Owner{}, cmp.Or(notFound(err), ErrNotFound)
+	}
+	return s.owner(personID)
 }
 
 func notFound(err error) error {

@@ -204,18 +204,23 @@ func (c *Collection) amendSharing(ctx context.Context, e audit.Entry, edit func(
 
 // unlock lets the cluster open the collection while its owner is away, and tells the number of its last change.
 func (c *Collection) unlock(ctx context.Context) (sequence int64, err error) {
-	err = c.change(ctx, Own, func(t *step, h *head) error {
-		k, err := t.sealer(h)
-		if err != nil || h.Kind == Inbox {
-			return cmp.Or(err, ErrDenied)
-		}
-		if sequence = t.Counts[h.ID].Sequence; h.Private {
-			h.Key, h.Private = k.secret, false
-			t.save(h)
-		}
-		return nil
+	err = c.change(ctx, Own, func(t *step, h *head) (err error) {
+		sequence, err = t.unlock(h)
+		return err
 	})
 	return sequence, err
+}
+
+func (t *step) unlock(h *head) (sequence int64, err error) {
+	k, err := t.sealer(h)
+	if err != nil || h.Kind == Inbox {
+		return 0, cmp.Or(err, ErrDenied)
+	}
+	if h.Private {
+		h.Key, h.Private = k.secret, false
+		t.save(h)
+	}
+	return t.Counts[h.ID].Sequence, nil
 }
 
 // MakePrivate seals a collection to its owner again. It is ErrShared while anybody else can use it.
@@ -351,8 +356,10 @@ func (s *Service) Published(ctx context.Context, owner, name string) (*Collectio
 	if err != nil {
 		return nil, err
 	}
-	owner, _, _ = strings.Cut(strings.ToLower(owner), "@")
-	o, err := s.ownerByName(owner)
+	o, err := s.ownerByName(strings.ToLower(owner))
+	if local, _, ok := strings.Cut(strings.ToLower(owner), "@"); ok && errors.Is(err, ErrNotFound) {
+		o, err = s.ownerByName(local)
+	}
 	if err != nil {
 		return nil, err
 	}

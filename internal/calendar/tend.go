@@ -74,10 +74,18 @@ func (s *Service) eachAccount(ctx context.Context, visit func(*account) error) (
 // sweep has steps look at all records below a prefix, until look says db.StopScan.
 func sweep[T any](
 	ctx context.Context, s *Service, o Owner, prefix string, look func(t *step, rest string, meta *T, body []byte) error,
+) error {
+	return sweepWith(ctx, s, o, nil, prefix, look)
+}
+
+// sweepWith is sweep with the owner's private keys.
+func sweepWith[T any](
+	ctx context.Context, s *Service, o Owner, keys [][]byte, prefix string,
+	look func(t *step, rest string, meta *T, body []byte) error,
 ) (err error) {
 	for after, more := "", true; more && err == nil; {
 		from := after
-		err = s.change(ctx, o, nil, func(t *step) error {
+		err = s.change(ctx, o, keys, func(t *step) error {
 			after, more = from, false
 			return each(ctx, t.account, prefix, from, func(rest string, meta *T, body []byte) error {
 				if more = t.isFull(); more {

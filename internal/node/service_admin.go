@@ -43,7 +43,7 @@ func (n *node) openAdminAPI() {
 		Sites: n.sites, Objects: n.store, SiteURL: n.urls.SiteURL, DNSNames: n.urls.DNSNames,
 		DNSServices:  func(ctx context.Context) ([]admin.DNSService, error) { return n.urls.DNSServices(ctx, n.mta) },
 		AddAddresses: n.reach.addAdvice, Reachability: n.reach.describe, Affairs: n.affairs, Zones: n.dns,
-		Providers: n.providers, Mailboxes: n.mailboxes, MailSpool: n.spool,
+		Providers: n.providers, Mailboxes: n.mailboxes, MailSpool: n.spool, Calendars: n.calendars, Files: n.files,
 		Ready: n.ready, Names: n.observer.Names.Current, DrainDisk: n.drainDisk,
 		AskPrograms: n.askPrograms, ReloadRoutes: n.reloadRoutes, OwnHost: n.urls.OwnHost, Hostnames: n.urls.Hostnames(),
 		History: n.gatherHistory, WorkersAt: n.workersAt, Certificates: n.listCertificates,

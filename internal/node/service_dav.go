@@ -25,7 +25,7 @@ func (n *node) openDAV(context.Context) error {
 	if !n.c.HasDAV() {
 		return nil
 	}
-	mounts := []dav.Mount{webdav.Mount(n.files, n.c.Region)}
+	mounts := append(webdav.NextcloudMounts(n.files, n.c.Region), webdav.Mount(n.files, n.c.Region))
 	calendars := caldav.New(caldav.Options{
 		Calendars: n.calendars, Push: n.push, URL: n.urls.DAVURL, Language: console.Language,
 	})

@@ -7,6 +7,7 @@ import (
 	"net/url"
 
 	"grange/internal/admin"
+	"grange/internal/calendar"
 	"grange/internal/dns/dnsprovider"
 	"grange/internal/mail/mailbox"
 	"grange/internal/mail/mailbox/filter"
@@ -815,4 +816,36 @@ func (c *Client) ExportMembers(ctx context.Context, spreadsheet string) (admin.E
 // Add the records of an export that the cluster lacks. Repeating the request is safe.
 func (c *Client) RestoreAffairs(ctx context.Context, in admin.AffairsRecords) (admin.AffairsResults, error) {
 	return call(ctx, c, admin.OpRestoreAffairs, in, nil)
+}
+
+// ImportCollection calls POST /v1/import/collections.
+// Copy a batch of events or contacts into a calendar or address book, with its properties and shares. No invitations are sent, and changes made in the cluster are kept.
+func (c *Client) ImportCollection(ctx context.Context, in calendar.MigrationBatch) (calendar.MigrationReport, error) {
+	return call(ctx, c, admin.OpImportCollection, in, nil)
+}
+
+// ExportCollections calls POST /v1/export/collections.
+// List the calendars and address books of a person or a group, with their properties and shares.
+func (c *Client) ExportCollections(
+	ctx context.Context, in admin.CollectionsExport,
+) ([]calendar.ExportedCollection, error) {
+	return call(ctx, c, admin.OpExportCollections, in, nil)
+}
+
+// ExportCollectionPage calls POST /v1/export/collections/objects.
+// Read a page of events or contacts. A sealed collection needs an escrowed key or the recovery key.
+func (c *Client) ExportCollectionPage(ctx context.Context, in admin.CollectionPageExport) (calendar.ObjectPage, error) {
+	return call(ctx, c, admin.OpExportCollectionPage, in, nil)
+}
+
+// ExportAttachment calls POST /v1/export/collections/attachment.
+// Read an event's attachment.
+func (c *Client) ExportAttachment(ctx context.Context, in admin.AttachmentExport) (admin.ExportedAttachment, error) {
+	return call(ctx, c, admin.OpExportAttachment, in, nil)
+}
+
+// ImportedFiles calls POST /v1/import/files/list.
+// List the paths that came from one source and were not changed since.
+func (c *Client) ImportedFiles(ctx context.Context, in admin.ImportedFilesQuery) (admin.ImportedFiles, error) {
+	return call(ctx, c, admin.OpImportedFiles, in, nil)
 }

@@ -8,6 +8,7 @@ import (
 
 // routes binds each operation to its handler. Nothing else is served.
 func (s *Server) routes() []route {
+	dav := newDAVMigration(s)
 	return []route{
 		// Health and monitoring
 		handleOut(admin.OpReady, s.health),
@@ -196,6 +197,15 @@ func (s *Server) routes() []route {
 		handle(admin.OpChangePeopleRules, s.changePeopleRules),
 		handleOut(admin.OpCreateRecoveryKey, s.createRecoveryKey),
 		handleOut(admin.OpJournal, s.readJournal),
+
+		// Migration of calendars, contacts and files
+		handleRaw(admin.OpImportCollection, dav.streamed(dav.importCollection)),
+		handle(admin.OpExportCollections, dav.exportCollections),
+		handle(admin.OpExportCollectionPage, dav.exportCollectionPage),
+		handle(admin.OpExportAttachment, dav.exportAttachment),
+		handle(admin.OpImportFiles, dav.importFiles),
+		handleRaw(admin.OpImportFile, dav.streamed(dav.importFile)),
+		handle(admin.OpImportedFiles, dav.importedFiles),
 
 		// OIDC clients
 		handleOut(admin.OpLoginClients, s.listLoginClients),

@@ -14,11 +14,13 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/association"
+	"grange/internal/calendar"
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/engine"
 	objects "grange/internal/cluster/index/object"
 	"grange/internal/dns/dnsprovider"
 	"grange/internal/dns/dnszone"
+	"grange/internal/files"
 	"grange/internal/lib/admission"
 	"grange/internal/lib/id"
 	"grange/internal/lib/panics"
@@ -92,6 +94,9 @@ type Options struct {
 	// Mailboxes are imported and exported. MailSpool holds a batch of messages while it is imported.
 	Mailboxes *mailbox.Service
 	MailSpool *spool.Spool
+	// Calendars and Files are for migrations and exports.
+	Calendars *calendar.Service
+	Files     *files.Files
 	// Providers are the zones that DNS providers host.
 	Providers *dnsprovider.Service
 	// LoginClients are the other programs where people log in with their account here.

@@ -7,6 +7,8 @@
 //	/dav/push/COLLECTION/ID                     a subscription of who asks
 //	/dav/public/OWNER/CALENDAR.ics, .xml, /     for everybody
 //	/dav/link/CODE.ics, /dav/attachment/CODE    for whoever knows the code
+//
+// The paths of SOGo, Nextcloud and Radicale are served too: see old_paths.go.
 package caldav
 
 import (
@@ -106,6 +108,9 @@ type call struct {
 	*dav.Request
 	o    *Options
 	home *calendar.Home // nil for a stranger
+	// layout has the paths that answers give for her principal and her homes, and login her name in them.
+	layout pathLayout
+	login  string
 
 	shape      shape
 	floating   *time.Location // nil until it is needed, unless the request names one
@@ -122,6 +127,7 @@ func (s *Server) serve(ctx context.Context, q *dav.Request) error {
 	defer home.Close()
 	home.Address = q.Client.String()
 	c := &call{Request: q, o: &s.o, home: home}
+	c.useLayout()
 	if rest, ok := strings.CutPrefix(q.URL.Path, pushPath); ok && q.Method == http.MethodDelete {
 		return explain(c.unsubscribe(ctx, rest), &resource{})
 	}

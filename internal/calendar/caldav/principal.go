@@ -10,7 +10,17 @@ import (
 	"grange/internal/files/dav"
 )
 
-func principalHref(name string) *dav.Element { return dav.Href(principalsPath + name + "/") }
+// pathFor fills the pattern that choose takes from a layout. Only who asks has paths of an old server.
+func (c *call) pathFor(name string, choose func(*pathLayout) string) string {
+	if name == c.Person.Name {
+		return strings.Replace(choose(&c.layout), "*", c.login, 1)
+	}
+	return strings.Replace(choose(&nativeLayout), "*", name, 1)
+}
+
+func (c *call) principalHref(name string) *dav.Element {
+	return dav.Href(c.pathFor(name, func(l *pathLayout) string { return l.principal }))
+}
 
 func (c *call) allPrincipals(ctx context.Context) (_ []calendar.Principal, err error) {
 	if c.principals == nil {
@@ -38,13 +48,13 @@ func (c *call) principalNamed(ctx context.Context, name string) (*calendar.Princ
 }
 
 // principalProperty has those of RFC 3744 §4 and RFC 6638 §2.4.
-func principalProperty(p *calendar.Principal, name string) *dav.Element {
+func (c *call) principalProperty(p *calendar.Principal, name string) *dav.Element {
 	set := list()
 	switch name {
 	case "D:displayname":
 		return text(p.Label)
 	case "D:principal-URL":
-		return list(principalHref(p.Name))
+		return list(c.principalHref(p.Name))
 	case "C:calendar-user-type":
 		return text(p.Type)
 	case "C:calendar-user-address-set", "D:alternate-URI-set":
@@ -62,16 +72,17 @@ func principalProperty(p *calendar.Principal, name string) *dav.Element {
 	case "D:group-membership": // what her groups have is in her own home: clients need not look further
 		return set
 	}
-	return homeProperty(p.Name, name)
+	return c.homeProperty(p.Name, name)
 }
 
 // homeProperty tells where the things of somebody are. Nobody else gets in there.
-func homeProperty(person, name string) *dav.Element {
-	switch home := homePath(calendar.Calendar, person); name {
+func (c *call) homeProperty(person, name string) *dav.Element {
+	home := c.pathFor(person, func(l *pathLayout) string { return l.calendars })
+	switch name {
 	case "C:calendar-home-set":
 		return list(dav.Href(home))
 	case "CR:addressbook-home-set":
-		return list(dav.Href(homePath(calendar.AddressBook, person)))
+		return list(dav.Href(c.pathFor(person, func(l *pathLayout) string { return l.addressBooks })))
 	case "C:schedule-inbox-URL":
 		return list(dav.Href(home + calendar.InboxName + "/"))
 	case "C:schedule-outbox-URL":
@@ -92,9 +103,9 @@ func (c *call) accessProperty(r *resource, name string) *dav.Element {
 		return list(dav.Href(principalsPath))
 	case name == "D:current-user-principal", name == "D:owner" && r.level >= atHome:
 		// Thunderbird takes address and outbox from the owner, so she owns all that is in her home.
-		return list(principalHref(c.Person.Name))
+		return list(c.principalHref(c.Person.Name))
 	case name == "D:acl":
-		who := dav.D("principal", principalHref(c.Person.Name))
+		who := dav.D("principal", c.principalHref(c.Person.Name))
 		return list(dav.D("ace", who, dav.D("grant", c.privileges(r)...), dav.D("protected")))
 	}
 	return nil
@@ -145,7 +156,7 @@ func (c *call) searchPrincipals(ctx context.Context, root *dav.Element, add func
 	return c.eachMember(ctx, &resource{level: atPrincipals, dir: principalsPath}, func(r *resource) error {
 		var results []bool
 		for i, property := range properties {
-			value := cmp.Or(principalProperty(r.principal, property), list())
+			value := cmp.Or(c.principalProperty(r.principal, property), list())
 			results = append(results, slices.ContainsFunc(append(value.Children, value), func(e *dav.Element) bool {
 				return strings.Contains(foldUnicode(e.Text), words[i])
 			}))

@@ -148,9 +148,9 @@ func (c *call) live(ctx context.Context, r *resource, name string) (*dav.Element
 	case atCollection:
 		return c.collectionProperty(ctx, r, name)
 	case atPrincipal:
-		return principalProperty(r.principal, name), nil
+		return c.principalProperty(r.principal, name), nil
 	default:
-		return homeProperty(c.Person.Name, name), nil
+		return c.homeProperty(c.Person.Name, name), nil
 	}
 }
 

@@ -117,6 +117,9 @@ func (c *call) makeCollection(ctx context.Context, r *resource) error {
 	if err := cmp.Or(err, tooMany); err != nil {
 		return err
 	}
+	if r.layout.hasOneHome() && c.Method == "MKCOL" && makesAddressBook(patch) {
+		r.kind = calendar.AddressBook
+	}
 	p, room := calendar.Properties{Dead: map[string]string{}}, false
 	for _, change := range patch {
 		switch short(change.Prop) {
@@ -148,4 +151,10 @@ func (c *call) makeCollection(ctx context.Context, r *resource) error {
 		return taken
 	}
 	return c.done(true, err)
+}
+
+func makesAddressBook(patch dav.Patch) bool {
+	return slices.ContainsFunc(patch, func(c *dav.Change) bool {
+		return c.Prop.Child(dav.NSCardDAV, "addressbook") != nil
+	})
 }

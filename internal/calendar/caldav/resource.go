@@ -36,6 +36,8 @@ type resource struct {
 	dir   string // its path, which ends with a slash; of an object, that of its collection
 	name  string // of a collection or an object
 	kind  calendar.Kind
+	// layout is that of the old server whose path it is; nil: the path is our own.
+	layout *pathLayout
 
 	principal  *calendar.Principal
 	collection *calendar.Collection // nil: there is none
@@ -85,6 +87,9 @@ func (r *resource) load(ctx context.Context) (err error) {
 
 // resolve never returns nil. Every collection is opened in the home of who asks, whatever the path says.
 func (c *call) resolve(ctx context.Context, path string) (*resource, error) {
+	if l, ok := oldLayoutOf(path); ok {
+		return c.resolveOld(ctx, l, path)
+	}
 	r := &resource{dir: strings.TrimSuffix(path, "/") + "/"}
 	parts := strings.SplitN(strings.TrimSuffix(strings.TrimPrefix(path, Root), "/"), "/", 4)
 	switch {
@@ -128,6 +133,9 @@ func (c *call) eachMember(ctx context.Context, r *resource, visit func(*resource
 	var members []*resource
 	switch r.level {
 	case atRoot:
+		if r.layout != nil {
+			break
+		}
 		members = append(members, &resource{level: atPrincipals, dir: principalsPath})
 		if r.dir != Root {
 			members = []*resource{{dir: Root}}
@@ -140,22 +148,43 @@ func (c *call) eachMember(ctx context.Context, r *resource, visit func(*resource
 		for i := range all {
 			members = append(members, &resource{level: atPrincipal, dir: r.dir + all[i].Name + "/", principal: &all[i]})
 		}
+	case atPrincipal:
+		if r.layout.hasOneHome() {
+			return c.eachInHome(ctx, r, visit, calendar.Calendar, calendar.AddressBook)
+		}
 	case atHome:
-		all, err := c.home.Collections(ctx, r.kind)
-		if err == nil && r.kind == calendar.Calendar {
-			var inbox *calendar.Collection
-			inbox, err = c.home.Open(ctx, calendar.Inbox, calendar.InboxName)
-			all, members = append(all, inbox), append(members, &resource{level: atOutbox, dir: r.dir + outboxName + "/"})
-		}
-		if err != nil {
-			return err
-		}
-		for _, one := range all {
-			members = append(members, collectionAt(r.dir+one.Name+"/", one))
-		}
+		return c.eachInHome(ctx, r, visit, r.kind)
 	case atCollection:
 		return c.eachObject(ctx, r, timeRange{}, visit)
 	default:
+	}
+	for _, member := range members {
+		if err := visit(member); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// eachInHome visits the collections of some kinds, and with calendars the outbox and the inbox.
+func (c *call) eachInHome(ctx context.Context, r *resource, visit func(*resource) error, kinds ...calendar.Kind) error {
+	var members []*resource
+	for _, kind := range kinds {
+		all, err := c.home.Collections(ctx, kind)
+		if err != nil {
+			return err
+		}
+		if kind == calendar.Calendar {
+			inbox, err := c.home.Open(ctx, calendar.Inbox, calendar.InboxName)
+			if err != nil {
+				return err
+			}
+			all = append(all, inbox)
+			members = append(members, &resource{level: atOutbox, dir: r.dir + outboxName + "/"})
+		}
+		for _, one := range all {
+			members = append(members, collectionAt(r.dir+r.layout.nameInHome(one)+"/", one))
+		}
 	}
 	for _, member := range members {
 		if err := visit(member); err != nil {
@@ -177,7 +206,8 @@ func (c *call) eachObject(ctx context.Context, r *resource, during timeRange, vi
 	if err := c.Take(pageBytes); err != nil {
 		return err
 	}
-	return r.collection.Abridged().Each(ctx, calendar.Range{From: during.from, To: during.to}, func(o *calendar.Object) error {
+	span := calendar.Range{From: during.from, To: during.to}
+	return r.collection.Abridged().Each(ctx, span, func(o *calendar.Object) error {
 		return visit(r.member(o.Name, o))
 	})
 }

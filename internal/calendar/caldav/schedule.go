@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 
 	"grange/internal/calendar"
 	"grange/internal/calendar/ical"
@@ -41,7 +42,7 @@ func (c *call) inboxProperty(ctx context.Context, name string) (*dav.Element, er
 	} else if err != nil {
 		return nil, err
 	}
-	return list(dav.Href(homePath(calendar.Calendar, c.Person.Name) + chosen.Name + "/")), nil
+	return list(dav.Href(strings.Replace(c.layout.calendars, "*", c.login, 1) + chosen.Name + "/")), nil
 }
 
 // inboxSetting checks the change of one, and gives the function that makes it.

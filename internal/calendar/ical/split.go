@@ -173,6 +173,9 @@ func Head(name string) []byte {
 
 // Append appends the parts of an object as they are written, and those of its zones that are new.
 func (j Joiner) Append(to, object []byte) []byte {
+	if bytes.Contains(object, []byte(CalendarZone)) { // the file has no such property for this object alone
+		object = standardized(object)
+	}
 	all, _ := blocks(object)
 	for _, b := range all {
 		if b.kind == "VTIMEZONE" {

@@ -8,8 +8,8 @@ import (
 	"grange/internal/calendar/contentline"
 )
 
-// standardized rewrites the lines of a file that an entry cannot keep once it stands alone: text that is not UTF-8 or is
-// quoted-printable, and times that owe their zone to their VCALENDAR's X-WR-TIMEZONE. Times in UTC stay so.
+// standardized rewrites the lines of a file that an entry cannot keep once it stands alone: text that is not UTF-8 or
+// is quoted-printable, and times that owe their zone to their VCALENDAR's X-WR-TIMEZONE. Times in UTC stay so.
 func standardized(file []byte) []byte {
 	zones := calendarZones(file)
 	out := make([]byte, 0, len(file))

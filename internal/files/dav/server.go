@@ -30,6 +30,9 @@ const (
 	// Patience is how long one read from a client or one write to it may take.
 	Patience = time.Minute
 
+	// NextcloudFolder is where Nextcloud is commonly installed if not at the top of its host.
+	NextcloudFolder = "/nextcloud"
+
 	// A phone that asks every five minutes has its password hashed at every twelfth request.
 	loginLasts = time.Hour
 	loginsMax  = 5000

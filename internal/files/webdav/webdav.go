@@ -50,17 +50,23 @@ func Mount(f *files.Files, region string) dav.Mount {
 			f.Prefetch(ctx, bucket)
 		},
 		Serve: func(ctx context.Context, q *dav.Request) error {
-			c := &call{Request: q, files: f, how: files.Request{
-				ID: q.ID, Address: q.Client.String(), Drive: true,
-				Facts: &exchange.Origin{Request: q.Request, Signed: &sigv4.Result{Anonymous: true}, Region: region},
-			}}
-			defer func() {
-				for _, t := range c.trees {
-					t.Close()
-				}
-			}()
+			c := newCall(q, f, region)
+			defer c.close()
 			return c.explain(c.serve(ctx))
 		},
+	}
+}
+
+func newCall(q *dav.Request, f *files.Files, region string) *call {
+	return &call{Request: q, files: f, how: files.Request{
+		ID: q.ID, Address: q.Client.String(), Drive: true,
+		Facts: &exchange.Origin{Request: q.Request, Signed: &sigv4.Result{Anonymous: true}, Region: region},
+	}}
+}
+
+func (c *call) close() {
+	for _, t := range c.trees {
+		t.Close()
 	}
 }
 
@@ -73,6 +79,7 @@ type call struct {
 	trees     []*files.Tree // that it has opened
 	lists     []list        // of its If header
 	body      *upload
+	alias     *pathAlias // nil unless the request has a path of Nextcloud
 }
 
 // resource is what a URL names in a bucket.
@@ -81,6 +88,7 @@ type resource struct {
 	locks []files.Lock // of the bucket
 	path  string       // with a slash at its end if a folder is there
 	info  *files.Info  // nil: nothing is stored there
+	base  string       // the path of the bucket's top folder in URLs
 }
 
 var methods = map[string]func(*call, context.Context) error{
@@ -158,6 +166,7 @@ func (c *call) reopen(ctx context.Context) (*files.Tree, error) {
 
 // find looks up the path of a URL. It is files.ErrNotFound outside of the person's buckets.
 func (c *call) find(ctx context.Context, urlPath string) (r *resource, err error) {
+	urlPath = c.alias.ownPath(urlPath)
 	below, ok := strings.CutPrefix(strings.TrimSuffix(urlPath, "/"), Prefix)
 	if !utf8.ValidString(below) {
 		return nil, dav.Refuse(http.StatusBadRequest, "Names must be in UTF-8.")
@@ -166,7 +175,7 @@ func (c *call) find(ctx context.Context, urlPath string) (r *resource, err error
 		return nil, files.ErrNotFound
 	}
 	bucket, path, _ := strings.Cut(below, "/")
-	r = new(resource)
+	r = &resource{base: c.alias.baseOf(bucket)}
 	if r.tree, err = c.open(ctx, bucket); err != nil {
 		return nil, err
 	}
@@ -236,7 +245,7 @@ func composed(ctx context.Context, t *files.Tree, path string) (string, error) {
 	return found, nil
 }
 
-func (r *resource) url(path string) string { return Prefix + r.tree.Bucket.Name + "/" + path }
+func (r *resource) url(path string) string { return r.base + path }
 
 // emptyETag is the entity tag of no content, which is its MD5.
 const emptyETag = "d41d8cd98f00b204e9800998ecf8427e"

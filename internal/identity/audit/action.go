@@ -117,11 +117,16 @@ const (
 	DNSZoneRemoved Action = "dns zone removed"
 )
 
+// FilesImported is the action of a migration that makes a bucket for somebody's files.
+const FilesImported Action = "files imported"
+
 // What is done about calendars and address books.
 const (
 	CollectionReadable  Action = "collection shared to read"
 	CollectionWritable  Action = "collection shared to write"
 	CollectionUnshared  Action = "collection unshared"
+	CollectionImported  Action = "collection imported"
+	CollectionExported  Action = "collection exported"
 	CalendarPublished   Action = "calendar published"
 	CalendarUnpublished Action = "calendar unpublished"
 	CalendarLinked      Action = "calendar link created"

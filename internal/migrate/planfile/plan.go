@@ -3,6 +3,7 @@ package planfile
 import (
 	"context"
 
+	"grange/internal/migrate/davsource"
 	"grange/internal/migrate/mailboxes"
 	"grange/internal/migrate/register"
 )
@@ -17,7 +18,8 @@ type Plan struct {
 
 	Mail []mailboxes.Config `toml:"mail,omitempty"`
 
-	// 4. Calendars, Files
+	Calendars []davsource.CalendarsConfig `toml:"calendars,omitempty"`
+	Files     []davsource.FilesConfig     `toml:"files,omitempty"`
 
 	Register []register.Config `toml:"register,omitempty"`
 }
@@ -30,7 +32,8 @@ func (p *Plan) addSources(list *sourceList) {
 
 	addEntries(list, "mail", p.Mail, mailboxes.New)
 
-	// 4. calendars, files
+	addEntries(list, "calendars", p.Calendars, davsource.NewCalendars)
+	addEntries(list, "files", p.Files, davsource.NewFiles)
 
 	addEntries(list, "register", p.Register, register.New)
 }
@@ -43,7 +46,7 @@ func (p *Plan) exportAreas(ctx context.Context, e *exporter) {
 
 	p.Mail = exportArea(ctx, e, "mail", mailboxes.Export)
 
-	// 4. calendars, files
+	p.Calendars = exportArea(ctx, e, "calendars", davsource.Export)
 
 	p.Register = exportArea(ctx, e, "association", register.Export)
 }
