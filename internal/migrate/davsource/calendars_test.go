@@ -10,6 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"grange/internal/calendar"
+	"grange/internal/identity/people"
+	"grange/internal/mail/mailbox/mailboxtest"
 	"grange/internal/migrate"
 )
 
@@ -159,4 +161,26 @@ func TestAnExportReadsBackEqual(t *testing.T) {
 	if err != nil || len(rooms) != 1 {
 		t.Errorf("got the rooms %v (%v), want the van", rooms, err)
 	}
+}
+
+func TestTheRecoveryKeyExportsOnlyThoseWhoConsented(t *testing.T) {
+	w, ctx := newWorld(t), t.Context()
+	key, err := w.People.SetAssociationKey(ctx, mailboxtest.Operator)
+	w.Must(err)
+	status, err := w.People.RecoveryKeyStatus(nil)
+	w.Must(err)
+	_, _, err = w.People.Create(ctx, mailboxtest.Operator, people.NewPerson{
+		Name: "eve", Password: mailboxtest.Password, RecoveryKey: &people.RecoveryKeyAnswer{Key: status.Key, Allow: true},
+	})
+	w.Must(err)
+	for _, login := range []string{"ada", "eve"} {
+		w.Calendar(login)
+		w.write("old/"+login+"/c/.Radicale.props", `{"tag": "VCALENDAR"}`)
+		w.write("old/"+login+"/c/a.ics", event("a", "Secret of "+login))
+	}
+	radicaleStorage(w)(migrate.Apply, "events +2")
+	w.export("omitted ada: calendar c: its 1 entries are sealed", "omitted eve: calendar c", "!events")
+	w.recoveryKey = key
+	dir, _ := w.export("omitted ada: calendar c", "events +1", "problems: 1")
+	w.has(readTree(t, dir)["/calendars/eve/calendar-c/a.ics"], "Secret of eve")
 }
