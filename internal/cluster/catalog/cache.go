@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"errors"
+	"strings"
 	"sync"
 
 	"grange/internal/lib/lru"
@@ -65,8 +66,11 @@ func cached[T any](v View, kind byte, name string, load func() (*T, int, error))
 	return value, nil
 }
 
-// CachesSetting reports whether DecodedSetting keeps what it decodes. Secrets are opened anew for each reader.
-func (v View) CachesSetting(name string) bool { return v.cache != nil && !isSecretSetting(name) }
+// CachesSetting reports whether DecodedSetting keeps what it decodes. Secrets are kept in the clear, as
+// those of access keys are, but never KMS keys: a destroyed one must not linger.
+func (v View) CachesSetting(name string) bool {
+	return v.cache != nil && !strings.HasPrefix(name, KeySettings)
+}
 
 // DecodedSetting returns what decode makes of a setting, and keeps that until the catalog changes. The result is
 // shared, and must not be changed. decode gets nil if there is no such setting; for one T it is always the same

@@ -56,7 +56,7 @@ func TestChangingAReadSettingDoesNotReachLaterReaders(t *testing.T) {
 
 func TestACachedSettingFollowsEachChangeAtAnotherNode(t *testing.T) {
 	nodes := storetest.NewCluster(t, 3).Nodes
-	setting := db.Setting[counter]{Prefix: "test/"}
+	setting := db.Setting[counter]{Prefix: "secret/test/"}
 	for _, want := range []*counter{nil, {1}, {2}, nil, {1}} {
 		check(t, setting.Set(t.Context(), nodes[0].Catalog, "a", want))
 		v, err := nodes[1].Catalog.Read(t.Context())
