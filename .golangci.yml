@@ -61,6 +61,8 @@ linters:
     { path: internal/raft/raftgroup/, linters: [contextcheck] }, { path: internal/raft/transport/, linters: [contextcheck] },
     # And for disk probes and pooled connections. Shared barriers end with their request, not with the caller of Start.
     { path: internal/(cluster/diskspace|web/upstream|lib/barrier)/, linters: [contextcheck] },
+    # And for the parts of a node that log events or wait on its life cycle.
+    { path: internal/(cluster/localgroups|cluster/peers|ops/reachability)/, linters: [contextcheck] },
     # A test ends its sockets itself; geonet, a tool for tests, lives as long as its network.
     { path: _test\.go, linters: [noctx] }, { path: test/geonet/, linters: [noctx] },
     # Actions have the names that AWS gave them.

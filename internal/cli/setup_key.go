@@ -10,13 +10,13 @@ import (
 	"strconv"
 
 	"grange/internal/admin"
+	"grange/internal/cluster/keyfile"
 	"grange/internal/lib/seal"
-	"grange/internal/node"
 	"grange/internal/node/config"
 )
 
 func (s *setupRun) defaultKeyFile() string {
-	return filepath.Join(config.KeyDirBeside(s.file), node.KeyFileName)
+	return filepath.Join(config.KeyDirBeside(s.file), keyfile.Name)
 }
 
 // hasKey reports whether the node encrypts, or will after its next start.

@@ -27,6 +27,7 @@ var unguardedByDesign = map[string]string{
 	"mail/mta keepHouse":           "guards each round",
 	"web/upstream end":             "cancels a context",
 	"web/upstream closed":          "closes a connection",
+	"admin/workeradmin Run":        "the manager guards each step",
 	"lib/worker run":               "guards each step",
 }
 

@@ -27,7 +27,11 @@ type tier struct {
 var house = []tier{
 	{name: "commands", packages: "cmd cli test"},
 	{name: "clients of the admin API", packages: "migrate"},
-	{name: "wiring", packages: "node admin/clusteradmin admin/backupadmin ops/keyrotation ops/inspect ops/bench"},
+	{
+		name: "wiring",
+		packages: "node admin/clusteradmin admin/backupadmin admin/workeradmin admin/historyadmin ops/keyrotation " +
+			"ops/inspect ops/bench",
+	},
 	{name: "settings", packages: "node/config"},
 	{
 		name: "frontends", packages: "s3 s3/sts s3/k2v admin web/static console identity/oidc identity/ldap " +
@@ -35,6 +39,7 @@ var house = []tier{
 			"dns/nameserver",
 		apart: true, callsStore: true,
 	},
+	{name: "probes", packages: "ops/readiness ops/reachability"},
 	{name: "diagnosis", packages: "ops/health"},
 	{
 		name: "what frontends share",
@@ -51,7 +56,7 @@ var house = []tier{
 	{name: "the store", packages: "store"},
 	{
 		name: "protocols between nodes",
-		packages: "web/upstream " +
+		packages: "web/upstream cluster/join cluster/keyfile cluster/localgroups cluster/peers " +
 			"cluster/relay cluster/clock cluster/diskspace cluster/discovery cluster/recovery cluster/scrub",
 	},
 	{

@@ -3,16 +3,13 @@ package node
 import (
 	"bytes"
 	"context"
-	"maps"
-	"slices"
 	"time"
 
+	"grange/internal/cluster/peers"
 	"grange/internal/console"
 	"grange/internal/lib/id"
 	"grange/internal/ops/alert"
-	"grange/internal/ops/health"
 	"grange/internal/raft/transport"
-	tlsnet "grange/internal/raft/transport/tls"
 )
 
 // methodAlerts is how nodes agree on who sends alerts, and on what was sent.
@@ -38,27 +35,10 @@ func (n *node) openAlerts(context.Context) error {
 	return nil
 }
 
-// alertSenders are the nodes that store blocks or vote, and are up, by id.
+// alertSenders are the nodes that may send alerts.
 func (n *node) alertSenders() []id.Node {
-	if n.membership.expelled() {
+	if n.expulsion.Expelled() {
 		return nil
 	}
-	up, s := []id.Node{n.dir.Node}, n.members.State()
-	for _, p := range n.rpc.Stats() {
-		if p.State == tlsnet.Up {
-			up = append(up, p.Node)
-		}
-	}
-	slices.SortFunc(up, func(a, b id.Node) int { return bytes.Compare(a[:], b[:]) })
-	return slices.DeleteFunc(up, func(one id.Node) bool { return !s.Decides(one) })
-}
-
-// alertFindings tell of targets that take no messages.
-func (n *node) alertFindings(time.Time) (all []health.Finding) {
-	failing := n.alerts.Failing()
-	for _, name := range slices.Sorted(maps.Keys(failing)) {
-		all = append(all, health.Found(health.Healthy, alert.FailingKind, name, failing[name]).About(name).
-			Advise("do.test-alert", name))
-	}
-	return all
+	return peers.UpDeciders(n.dir.Node, n.members.State(), n.rpc.Stats())
 }

@@ -3,8 +3,9 @@ package node
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"time"
+
+	"github.com/dustin/go-humanize"
 
 	"grange/internal/cluster/block"
 	"grange/internal/cluster/block/remote"
@@ -17,32 +18,38 @@ import (
 	signin "grange/internal/identity/auth"
 	"grange/internal/identity/password"
 	"grange/internal/identity/people"
+	"grange/internal/lib/bandwidth"
 	"grange/internal/lib/id"
 	"grange/internal/lib/spool"
 	"grange/internal/mail/mta"
 	"grange/internal/mail/mta/resolver"
+	"grange/internal/node/config"
 	"grange/internal/node/telemetry"
 	"grange/internal/store"
 	"grange/internal/store/notify/webhook"
+	"grange/internal/store/placement"
 	"grange/internal/web/site"
 )
 
 // shareBlocks opens the blocks of the whole cluster: this node's for the others, and those of the others for this node.
 func (n *node) shareBlocks(context.Context) (err error) {
-	n.keeper = rebalance.NewKeeper(n.blocks)
+	n.keeper = rebalance.NewKeeper(n.storage.Blocks)
 	server := remote.NewServer(n.keeper, remote.Options{PutBytes: n.budget.remotePuts, ReadBytes: n.budget.remoteReads})
 	n.rpc.Methods.Handle(server.Handlers())
 	n.rpc.Methods.HandleStreams(server.Streams())
 	n.remote = remote.NewClient(n.rpc, n.rpc)
 	n.run("rumours of bad copies", n.suspects.Run)
-	pace, err := newPace(n.c)
+	hours, err := config.ParseHours(n.c.RepairRateHours)
 	if err != nil {
 		return err
 	}
-	n.pace = pace.wait
+	n.pace = bandwidth.New(int64(n.c.RepairRate), hours.Has).Wait
+	n.layouts = &placement.Layouts{
+		Self: n.dir.Node, Catalog: n.catalog, Members: n.members, Keeper: n.keeper, Up: n.rpc.Up, Logger: n.log,
+	}
 	n.shared, err = replicated.New(replicated.Options{
 		Self: n.dir.Node, Pace: n.pace, Local: n.keeper, Client: n.remote, Placement: n.members, Trustees: n.members.Trustees,
-		Renew: layouts{n}.Renew, Links: n.rpc, DB: n.meta,
+		Renew: n.layouts.Renew, Links: n.rpc, DB: n.storage.Meta,
 		Events: replicated.Events{
 			Missing: n.suspect, Corrupt: n.suspect,
 			Unwritten: func(other id.Node, _ block.Address, err error) {
@@ -68,15 +75,15 @@ func (n *node) buildStore(context.Context) error {
 	teller := webhook.New(webhook.Options{Region: n.c.Region, HostID: n.dir.Node.Short()})
 	n.later(func() error { teller.Close(); return nil })
 	n.replicas = replica.New(replica.Options{
-		Proposer: replica.Guard(n.groups, n.quorum), State: n.meta, Catalog: n.catalog, Self: n.dir.Node, Caller: n.rpc,
-		Router: n.members, Holds: n.groups.Has, Changes: n.changes, Quorum: n.quorum,
+		Proposer: replica.Guard(n.groups, n.quorum), State: n.storage.Meta, Catalog: n.catalog, Self: n.dir.Node,
+		Caller: n.rpc, Router: n.members, Holds: n.groups.Has, Changes: n.changes, Quorum: n.quorum,
 	})
 	n.rpc.Methods.Handle(n.replicas.Handlers())
 	n.run("states kept for other nodes", n.replicas.Run)
 	n.store = store.New(store.Options{
 		Replicas: n.replicas, Blocks: n.shared, Local: n.keeper, Catalog: n.catalog, Logger: n.log,
-		Layouts: layouts{n}, Leads: n.leads,
-		Full: n.shortages.RefusesWrites, Short: n.isShort, LockClock: n.clocks.Now, Ring: n.ring, Teller: teller,
+		Layouts: n.layouts, Leads: n.leads,
+		Full: n.shortages.RefusesWrites, Short: n.storage.IsShort, LockClock: n.clocks.Now, Ring: n.ring, Teller: teller,
 		Settings: store.Settings{BodyMemory: n.budget.bodies, GarbageGrace: n.c.GCGrace, ReadMemory: n.budget.readAhead},
 	})
 	n.passwords = password.NewHasher(n.budget.passwords)
@@ -99,51 +106,27 @@ func (n *node) buildStore(context.Context) error {
 	return nil
 }
 
-// layouts tell the store by which layout it places blocks.
-type layouts struct{ n *node }
-
-// Newest implements store.Layouts. What the replica of the catalog knows already is taken up first: who knows a bucket
-// knows all layouts before it.
-func (l layouts) Newest() store.Layout {
-	if err := l.n.members.Refresh(); err != nil {
-		l.n.log.LogAttrs(context.Background(), slog.LevelWarn, "the layout could not be read again", slog.Any("error", err))
-	}
-	return l.n.members.State()
-}
-
-// Renew implements store.Layouts.
-func (l layouts) Renew(ctx context.Context) error {
-	if _, err := l.n.catalog.Read(ctx); err != nil {
-		return err
-	}
-	return l.n.members.Refresh()
-}
-
-// leads tells whether this node leads the group.
-func (n *node) leads(g id.Group) bool { return n.groups.Leads(g) }
-
 // startRepair compares this node's blocks with what the index names from now on.
 func (n *node) startRepair(context.Context) error {
-	n.rpc.Methods.Handle(repair.NewServer(n.meta, n.groups).Handlers())
+	n.rpc.Methods.Handle(repair.NewServer(n.storage.Meta, n.groups).Handlers())
 	if n.dir.Copied {
-		if err := repair.Distrust(n.meta); err != nil {
+		if err := repair.Distrust(n.storage.Meta); err != nil {
 			return err
 		}
 	}
 	r, err := repair.New(repair.Options{
-		Self: n.dir.Node, Local: n.keeper, State: n.meta, Groups: n.groups, Router: n.members, Caller: n.rpc,
-		Directory: repair.CatalogDirectory{Catalog: n.catalog}, Fetcher: fetcher{n.shared}, Layout: n.heldHere, Pace: n.pace,
-		Settle: n.settle, Alive: n.alive,
-		Events:   n.observer.RepairEvents(),
-		Settings: repair.Settings{FetchBytes: n.budget.background},
+		Self: n.dir.Node, Local: n.keeper, State: n.storage.Meta, Groups: n.groups, Router: n.members, Caller: n.rpc,
+		Directory: repair.CatalogDirectory{Catalog: n.catalog}, Fetcher: placement.Fetcher{Blocks: n.shared},
+		Layout: n.layouts.Held, Alive: n.layouts.Alive, Pace: n.pace,
+		Settle: func(ctx context.Context, epoch uint64) bool { return n.layouts.Settle(ctx, n.store, epoch) },
+		Events: n.observer.RepairEvents(), Settings: repair.Settings{FetchBytes: n.budget.background},
 	})
 	if err != nil {
 		return err
 	}
 	n.rpc.Methods.Handle(r.Handlers())
-	n.rpc.Methods.Handle(n.statusHandlers())
-	n.rpc.Methods.Handle(n.overviewHandlers())
 	n.repair.Store(r)
+	n.openStatus()
 	n.run("proofs for the catalog", repair.NewProver(repair.ProverOptions{
 		Self: n.dir.Node, Repair: r, Catalog: n.catalog, Logger: n.log,
 		Layout: func() (catalog.Layout, uint32) {
@@ -152,47 +135,6 @@ func (n *node) startRepair(context.Context) error {
 		},
 	}).Run)
 	return nil
-}
-
-// fetcher gets blocks for repair from wherever they are.
-type fetcher struct{ blocks block.Store }
-
-// fetchTimeout bounds the wait for nodes that may have a copy and cannot be reached.
-const fetchTimeout = time.Minute
-
-// Fetch implements repair.Fetcher.
-func (f fetcher) Fetch(ctx context.Context, addr block.Address, size int) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
-	defer cancel()
-	content := make([]byte, size)
-	got, err := f.blocks.ReadAt(ctx, addr, content, 0)
-	return content[:got], err
-}
-
-// heldHere is what the layout gives this node to hold.
-func (n *node) heldHere() repair.Layout {
-	l := n.members.State().Layout()
-	out := repair.Layout{Epoch: l.Epoch, Partitions: len(l.Partitions), Share: repair.ShareOf(&l, n.dir.Node)}
-	for i, holders := range l.Partitions {
-		if slices.Contains(holders, n.dir.Node) {
-			out.Held = append(out.Held, i)
-		}
-	}
-	return out
-}
-
-// alive is how many other nodes that hold the partition can be reached.
-func (n *node) alive(partition int) (up int) {
-	l := n.members.State().Layout()
-	if partition >= len(l.Partitions) {
-		return 0
-	}
-	for _, holder := range l.Partitions[partition] {
-		if holder != n.dir.Node && n.rpc.Up(holder) {
-			up++
-		}
-	}
-	return up
 }
 
 // suspect says that a node's copy of a block was found bad or missing.
@@ -215,4 +157,24 @@ func (n *node) peerReturned(who id.Node) {
 		r.Trigger("node " + who.Short() + " returned")
 		n.runWorker("repair") // which may be resting after failures: while it was cut off it could ask nobody
 	}
+}
+
+func (n *node) newSurplus() *rebalance.Worker {
+	return rebalance.New(rebalance.Options{
+		Self: n.dir.Node, Keeper: n.keeper,
+		Known: func() catalog.Layout { return n.members.State().Layout() },
+		Newest: func(ctx context.Context) (catalog.Layout, error) {
+			v, err := n.catalog.Read(ctx)
+			if err != nil {
+				return catalog.Layout{}, err
+			}
+			return v.Layout()
+		},
+		Up: n.rpc.Up, Raise: n.remote.Raise,
+		Patience: func() time.Duration { return n.storage.ExcessDelay(n.ownEntry()) },
+		Deleted: func(copies int, bytes int64) {
+			n.log.LogAttrs(context.Background(), slog.LevelInfo, "copies were deleted that other nodes have taken over",
+				slog.Int("copies", copies), slog.String("bytes", humanize.IBytes(uint64(bytes))))
+		},
+	})
 }

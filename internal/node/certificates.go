@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"grange/internal/lib/textfile"
 	"grange/internal/node/config"
-	"grange/internal/ops/health"
 	"grange/internal/web/certificates"
 )
 
@@ -23,7 +21,7 @@ func (n *node) openCertificates() error {
 		return nil
 	}
 	o.Email, o.Directory, o.Profile = n.c.ACMEEmail, n.c.ACMEDirectory, n.c.ACMEProfile
-	o.Addresses, o.Events, o.Logger = n.memberAddresses, n.observer.CertificateEvents(), n.log
+	o.Addresses, o.Events, o.Logger = n.ownAddresses().MemberAddresses, n.observer.CertificateEvents(), n.log
 	o.Zones = n.dns
 	if n.c.ACMECAFile != "" {
 		more, err := textfile.Read(n.c.ACMECAFile)
@@ -63,20 +61,4 @@ func (n *node) hasName(ctx context.Context, host string) error {
 		return nil
 	}
 	return n.sites.Serves(ctx, host)
-}
-
-// certificateFindings tell which names have no certificate, or will have none.
-func (n *node) certificateFindings(now time.Time) (all []health.Finding) {
-	for _, f := range n.certificates.Findings(n.ended, now) {
-		state := health.Healthy
-		if f.Broken {
-			state = health.Degraded
-		}
-		found := health.FindingOf(state, f.Text).About(f.Name)
-		if f.Remedy != "" {
-			found = found.Advise("do.certificate", f.Remedy)
-		}
-		all = append(all, found)
-	}
-	return all
 }

@@ -3,9 +3,6 @@ package node
 import (
 	"context"
 	"log/slog"
-	"maps"
-	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/miekg/dns"
@@ -23,12 +20,11 @@ func (n *node) openDNS(ctx context.Context) error {
 	n.providers = n.newDNSProviders()
 	n.dns = dnszone.New(dnszone.Options{
 		Catalog: n.catalog, People: n.people, Node: n.dir.Node.String(), Profile: n.urls.DNSProfile(),
-		Serves: n.c.DNSListen != config.Off, Addresses: n.dnsAddresses, MailRecords: n.mta.DNSRecords,
-		Gateway:    n.c.Gateway,
-		AtProvider: n.providers.Covers,
-		Leads:      func() bool { return n.leads(id.SystemGroup) },
-		Network:    dnszone.Network{Resolver: resolver.Resolver{Server: n.c.MailResolver}},
-		Now:        n.clocks.NowOrLocal, Logger: n.log,
+		Serves: n.c.DNSListen != config.Off, Addresses: n.reach.DNSAddresses, MailRecords: n.mta.DNSRecords,
+		Gateway: n.c.Gateway, AtProvider: n.providers.Covers,
+		Leads:   func() bool { return n.leads(id.SystemGroup) },
+		Network: dnszone.Network{Resolver: resolver.Resolver{Server: n.c.MailResolver}}, Now: n.clocks.NowOrLocal,
+		Logger: n.log,
 	})
 	if err := n.dns.Refresh(); err != nil { // the other services work without it
 		n.log.LogAttrs(ctx, slog.LevelError, "the DNS zones cannot be read", slog.Any("error", err))
@@ -41,22 +37,6 @@ func (n *node) openDNS(ctx context.Context) error {
 // dnsRecords lists what should be published at and below a domain, without its SOA and NS records.
 func (n *node) dnsRecords(_ context.Context, origin string) ([]dns.RR, error) {
 	return n.dns.RecordsBelow(origin)
-}
-
-// dnsAddresses are the sites' addresses for each kind of name.
-func (n *node) dnsAddresses() dnszone.Addresses {
-	sites := n.reach.Snapshot()
-	senders := slices.Concat(slices.Collect(maps.Values(sites.ZoneAddresses("")))...)
-	slices.SortFunc(senders, netip.Addr.Compare)
-	at := dnszone.Addresses{
-		Web:     sites.Addresses(webServices...),
-		Mail:    sites.Addresses(mailServices...),
-		Senders: slices.Compact(senders),
-	}
-	if sites.Offers("dns") {
-		at.Servers = sites.ZoneAddresses("dns")
-	}
-	return at
 }
 
 // dnsZoneFindings tell what to change at the registrar. They are about the whole cluster, so only the leader has them.

@@ -1,5 +1,5 @@
-// Package node puts a node together from its parts, runs it, and stops it. The protocols between nodes are in
-// the packages below cluster, and the data directory in package datadir.
+// Package node puts a node together from its parts, runs it, and stops it. What decides or speaks a protocol is in
+// other packages; parts.go lists them.
 //
 // [Run] takes the steps of a start in their order: the data directory is locked and says who the node is; the metadata
 // is opened; the consensus groups run and the cluster is made or met again; the block directories are opened; the
@@ -9,5 +9,5 @@
 //
 // What clients find at a node is a list of services (service.go). They open, serve, drain and stop alike.
 //
-// What the parts tell by their events becomes logs and metrics here.
+// What the parts tell by their events becomes logs and metrics in package telemetry.
 package node

@@ -10,9 +10,6 @@ import (
 	"grange/internal/raft/raftgroup"
 )
 
-// troublePause is the time between two reports of something that is tried again and again.
-const troublePause = 10 * time.Second
-
 func (n *node) groupEvents() raftgroup.Events {
 	var refused telemetry.Throttle
 	return raftgroup.Events{
@@ -66,7 +63,7 @@ func (n *node) groupEvents() raftgroup.Events {
 		},
 		Committed: func(bytes int, sync bool, took time.Duration) {
 			n.observer.Committed(bytes, sync, took)
-			n.room.Wrote(bytes)
+			n.storage.Room.Wrote(bytes)
 			if sync {
 				n.syncs.Observe(took)
 			}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"grange/internal/admin"
+	"grange/internal/cluster/keyfile"
 	"grange/internal/cluster/membership"
 	"grange/internal/lib/format"
 	"grange/internal/node/datadir"
@@ -72,7 +73,7 @@ func TestKeysGoOnlyToAnAcceptedNodeThatHasItsInvitationAndNeverRan(t *testing.T)
 	}
 	l, err = l.Reload(nil)
 	must(t, err)
-	info, err := os.Stat(filepath.Join(home, ".config/grange/keys", KeyFileName))
+	info, err := os.Stat(filepath.Join(home, ".config/grange/keys", keyfile.Name))
 	if err != nil || info.Mode().Perm() != 0o600 {
 		t.Fatalf("the key file: %v, %v", info, err)
 	}

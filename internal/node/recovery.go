@@ -9,7 +9,7 @@ import (
 
 // applyRecovery carries out an approved recovery plan, before any group is opened.
 func (n *node) applyRecovery(ctx context.Context) error {
-	return recovery.Apply(ctx, n.meta, n.dir.Node, n.log)
+	return recovery.Apply(ctx, n.storage.Meta, n.dir.Node, n.log)
 }
 
 // restartSoon restarts the node after a second, so that the answer to the current call is sent first.

@@ -16,7 +16,7 @@ import (
 	"grange/internal/cluster/membership"
 	"grange/internal/netx/route"
 	"grange/internal/node/config"
-	"grange/internal/ops/health"
+	"grange/internal/node/status"
 	"grange/internal/web/proxy"
 	"grange/internal/web/upstream"
 )
@@ -120,50 +120,15 @@ func (n *node) loginRoute(host, escapedPath string) *route.Route {
 	return n.routeOf(host)
 }
 
-// routeFindings tell which routes lead to nobody, in whichever zone.
-func (n *node) routeFindings(ctx context.Context) []health.Finding {
-	all, err := adminserver.ReadRoutes(n.catalog.View())
-	if err != nil {
-		return []health.Finding{health.Found(health.Degraded, "routes-unreadable", err)}
-	}
-	n.addUpstreamHealth(ctx, all)
-	return health.CheckRoutes(all)
-}
-
 // askPrograms is for the admin API, which may have changed a route just now.
 func (n *node) askPrograms(ctx context.Context, all []admin.Route) {
 	n.reloadRoutes(ctx)
-	n.addUpstreamHealth(ctx, all)
+	status.AddUpstreamHealth(ctx, n.routes, all)
 }
 
 // reloadRoutes takes up the routes that the local replica of the catalog has now.
 func (n *node) reloadRoutes(ctx context.Context) {
 	if err := n.members.Refresh(); err != nil {
 		n.log.LogAttrs(ctx, slog.LevelWarn, "the catalog could not be read again", slog.Any("error", err))
-	}
-}
-
-// addUpstreamHealth fills in the state of each route's upstreams.
-func (n *node) addUpstreamHealth(ctx context.Context, all []health.Route) {
-	var zones []string
-	for _, r := range all {
-		for _, b := range r.Backends {
-			zones = append(zones, b.Zone)
-		}
-	}
-	report := n.routes.Ask(ctx, zones)
-	for _, r := range all {
-		for i := range r.Backends {
-			b := &r.Backends[i]
-			status, known := report.Status(r.Name(), route.Backend{URL: b.URL, Zone: b.Zone})
-			if !known {
-				continue
-			}
-			b.Since, b.Error = status.Since, status.Error
-			b.State = health.ProgramAnswers
-			if status.Error != "" {
-				b.State = health.ProgramFails
-			}
-		}
 	}
 }

@@ -9,14 +9,19 @@ import (
 	"slices"
 	"time"
 
+	"grange/internal/admin/workeradmin"
 	"grange/internal/cluster/block/remote"
 	"grange/internal/cluster/discovery"
+	"grange/internal/cluster/diskspace"
 	"grange/internal/cluster/membership"
+	"grange/internal/cluster/peers"
+	"grange/internal/cluster/reach"
+	"grange/internal/cluster/recovery"
 	"grange/internal/cluster/relay"
 	"grange/internal/cluster/repair"
 	"grange/internal/cluster/replica"
 	"grange/internal/lib/id"
-	"grange/internal/raft/address"
+	"grange/internal/node/clusterconfig"
 	"grange/internal/raft/raftgroup"
 	"grange/internal/raft/transport"
 	tlsnet "grange/internal/raft/transport/tls"
@@ -43,21 +48,18 @@ func (n *node) startTransport(clusterID [16]byte) error {
 		return err
 	}
 	n.meet, err = discovery.Open(discovery.Options{
-		Self: n.dir.Node, Key: key, Cluster: clusterID, Store: n.meta, Members: n.members, Network: n.rpc,
+		Self: n.dir.Node, Key: key, Cluster: clusterID, Store: n.storage.Meta, Members: n.members, Network: n.rpc,
 		Endpoint: n.endpoint, LAN: n.c.LANDiscovery, Go: n.run, Logger: n.log,
 	})
 	if err != nil {
 		return err
 	}
 	t, err := tlsnet.New(tlsnet.Options{
-		Key: key, Cluster: clusterID, Listener: n.endpoint.Listener, Address: n.endpoint.Address(), Peers: peers{
-			n.members,
-			n.meet.Book(),
-		},
+		Key: key, Cluster: clusterID, Listener: n.endpoint.Listener, Address: n.endpoint.Address(),
+		Peers:  peers.NewRoster(n.members, n.meet.Book()),
 		Lowest: func() uint16 { return uint16(n.members.State().Cluster.Format) },
-		May:    n.may, Methods: &n.rpc.Methods, Errors: errorCodes(),
-		Join:   membership.Admit(n.catalog, n.members, n.inviter()),
-		Events: n.rpcEvents(), Tracer: n.tracer, Logger: n.log,
+		May:    n.rights.May, Methods: &n.rpc.Methods, Errors: errorCodes(),
+		Join: membership.Admit(n.catalog, n.members, n.inviter()), Events: n.rpcEvents(), Tracer: n.tracer, Logger: n.log,
 		StrangerBytes: n.budget.strangers / 4,
 	})
 	if err != nil {
@@ -72,7 +74,7 @@ func (n *node) startTransport(clusterID [16]byte) error {
 	n.clusterAdmin = n.newClusterAdmin()
 	n.rpc.Methods.Handle(n.clusterAdmin.Handlers())
 	n.rpc.Attach(t, relay.Peers{
-		Members: n.members.Members, May: n.may,
+		Members: n.members.Members, May: n.rights.May,
 		IsMember: func(other id.Node) bool { return n.members.Has(other) && !n.members.State().Expelled(other) },
 	})
 	n.members.SetLinks(n.rpc)
@@ -87,42 +89,18 @@ func errorCodes() transport.ErrorCodes {
 	return slices.Concat(raftgroup.ErrorCodes(), remote.ErrorCodes(), replica.ErrorCodes(), repair.ErrorCodes())
 }
 
-// peers are the members of the cluster as the transport asks for them.
-type peers struct {
-	members *membership.Directory
-	book    *address.Book
-}
-
-// Lookup tells what a node may do here.
-func (p peers) Lookup(n id.Node) tlsnet.Peer {
-	known, ok := p.members.Address(n)
-	switch {
-	case p.members.State().Expelled(n):
-		return tlsnet.Peer{Standing: tlsnet.Expelled}
-	case !ok:
-		return tlsnet.Peer{Standing: tlsnet.Stranger}
-	}
-	return tlsnet.Peer{
-		Standing: tlsnet.Member, Addresses: append(p.book.Addresses(n), known),
-		Ready: p.members.Close(n),
-	}
-}
-
-// Members lists the nodes to stay in touch with.
-func (p peers) Members() []id.Node { return p.members.Members() }
-
 func (n *node) rpcEvents() tlsnet.Events {
 	return tlsnet.Events{
 		Up: func(other id.Node) {
-			n.membership.met(other, nil)
+			n.expulsion.Met(other, nil)
 			n.peerReturned(other)
 			n.meet.PeerUp(other)
-			n.reach.connected(other)
-			n.resampleQuorum()
+			n.reach.Connected(other)
+			n.quorumWatch.Resample()
 		},
 		Down: func(other id.Node, err error) {
 			n.meet.PeerDown(other)
-			n.membership.met(other, err)
+			n.expulsion.Met(other, err)
 			level := slog.LevelDebug // the same trouble, in other words
 			if n.suspects.PeerDown(other) {
 				level = slog.LevelWarn
@@ -144,11 +122,26 @@ func (n *node) rpcEvents() tlsnet.Events {
 		AddressSeen: func(other id.Node, _ string, from netip.AddrPort) { n.meet.PeerConnected(other, from.Addr()) },
 		Refused: func(remote netip.Addr, other id.Node, err error) {
 			level := slog.LevelDebug // it tries again every second or two
-			if _, member := n.members.Address(other); n.refusals.note(other, member, err, time.Now()) {
+			if _, member := n.members.Address(other); n.refusals.Note(other, member, err, time.Now()) {
 				level = slog.LevelWarn
 			}
 			n.log.LogAttrs(context.Background(), level, "connection was refused",
 				slog.String("from", remote.String()), slog.String("node", other.Short()), slog.Any("error", err))
 		},
 	}
+}
+
+// deciders are the calls that only nodes may make which store blocks or vote; see membership.State.Decides and
+// docs/operate/security-model.md. A gateway needs none of them to serve its clients.
+var deciders = map[string]bool{
+	remote.MethodDelete:         true, // its group's leader decides that
+	recovery.MethodSurvey:       true,
+	recovery.MethodPrepare:      true,
+	recovery.MethodGo:           true,
+	workeradmin.Method:          true,
+	methodAlerts:                true,
+	clusterconfig.MethodRestart: true,
+	diskspace.MethodShortage:    true,
+
+	reach.MethodRelayedHeartbeat: true, // a gateway could report for others
 }

@@ -3,10 +3,13 @@ package node
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"net"
 
 	"grange/internal/netx/frontend"
 	"grange/internal/node/config"
 	"grange/internal/node/endpoints"
+	"grange/internal/ops/health"
 )
 
 // services are all that clients can find at this node. Each has a file service_NAME.go with a method that describes
@@ -48,7 +51,7 @@ func (n *node) openServices(ctx context.Context) error {
 			return err
 		}
 		f.Quorum = n.quorum
-		f.Listener = n.reach.responder.Listener(s.Name, f.Listener)
+		f.Listener = n.reach.Responder.Listener(s.Name, f.Listener)
 		n.frontends = append(n.frontends, f)
 		n.later(f.Close)
 	}
@@ -72,4 +75,31 @@ func (n *node) listen(ctx context.Context, s frontend.Service) (*frontend.Fronte
 		l = frontend.BehindRelay(l, s.Name, config.Networks(n.c.ProxyProtocolFrom), n.log)
 	}
 	return frontend.New(s, l, n.log), nil
+}
+
+// listenWhole is listen, and also fails if the name server's UDP port is taken, which is opened much later.
+func (n *node) listenWhole(ctx context.Context, s frontend.Service) (*frontend.Frontend, error) {
+	if s.Name == "dns" && n.o.Loaded.Origin("dns.listen") == config.FromCluster {
+		socket, err := new(net.ListenConfig).ListenPacket(ctx, "udp", s.Address)
+		if err != nil {
+			return nil, err
+		}
+		_ = socket.Close() // nothing was sent
+	}
+	return n.listen(ctx, s)
+}
+
+// skipListener notes a listener that could not be opened, and reports whether the node starts without it. It does if
+// the address is the cluster's: another program may have that port on this one machine, and a change that was made
+// elsewhere must not take the node's copies and votes away.
+func (n *node) skipListener(ctx context.Context, s frontend.Service, err error) bool {
+	setting, unknown := config.Lookup(s.Name + "_listen")
+	if unknown != nil || n.o.Loaded.Origin(setting.Path) != config.FromCluster {
+		return false
+	}
+	n.listenerFailures = append(n.listenerFailures,
+		health.ListenerFailure{Setting: setting.Path, Address: s.Address, Err: err})
+	n.log.LogAttrs(ctx, slog.LevelError, "the node starts without a service", slog.String("service", s.Name),
+		slog.Any("error", err))
+	return true
 }

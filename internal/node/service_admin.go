@@ -9,7 +9,10 @@ import (
 	"grange/internal/admin/adminserver"
 	"grange/internal/cluster/catalog"
 	"grange/internal/netx/frontend"
+	"grange/internal/node/bootstrap"
+	"grange/internal/node/status"
 	"grange/internal/node/telemetry"
+	"grange/internal/s3"
 )
 
 // adminAPI is the handler of the admin API: one that tells why the node cannot start yet, and later the whole API.
@@ -24,7 +27,7 @@ func (n *node) adminService() frontend.Service {
 		Name: "admin", Address: n.c.AdminListen, Scheme: "http", Operators: true,
 		Connections: n.budget.adminClients, Strangers: n.budget.strangers / 2,
 		Start: func(f *frontend.Frontend) frontend.Server {
-			n.adminAPI.now.Store(new(adminserver.Starting(func() error { why, _ := n.ready(); return why })))
+			n.adminAPI.now.Store(new(adminserver.Starting(n.unready)))
 			return frontend.NewHTTPServer(f, &n.adminAPI)
 		},
 	}
@@ -33,22 +36,38 @@ func (n *node) adminService() frontend.Service {
 // openAdminAPI lets the whole admin API answer, once all parts are there.
 func (n *node) openAdminAPI() {
 	n.observer.WatchParts(telemetry.Parts{
-		Self: n.dir.Node, Ended: n.ended, Meta: n.meta, Disks: n.blocks, Blocks: n.shared, Repair: n.repair.Load(),
+		Self: n.dir.Node, Ended: n.ended, Meta: n.storage.Meta, Disks: n.storage.Blocks, Blocks: n.shared,
+		Repair: n.repair.Load(),
 		Groups: n.groups, Members: n.members, Network: n.rpc, Asked: n.asked, Store: n.store, Notifier: n.notifier,
-		AccessLog: n.accessLog, Routes: n.routes, Frontends: n.frontends, Workers: n.workers.Workers,
+		AccessLog: n.accessLog, Routes: n.routes, Frontends: n.frontends, Workers: n.workers.Load().Workers,
 	})
 	n.adminAPI.now.Store(new(http.Handler(adminserver.New(adminserver.Options{
-		Catalog: n.catalog, Store: n.store, Workers: n.workers, Cluster: n.clusterAdmin, Backups: n.backups, Status: n.status,
-		People: n.people, LoginClients: n.people, PeopleURL: n.urls.ConsoleURL, Alerts: n.alerts, Mail: n.mta,
-		Sites: n.sites, Objects: n.store, SiteURL: n.urls.SiteURL, DNSNames: n.urls.DNSNames,
+		Catalog: n.catalog, Store: n.store, Workers: n.workers.Load(), Cluster: n.clusterAdmin, Backups: n.backups,
+		Status: n.status, People: n.people, LoginClients: n.people, PeopleURL: n.urls.ConsoleURL, Alerts: n.alerts,
+		Mail: n.mta, Sites: n.sites, Objects: n.store, SiteURL: n.urls.SiteURL, DNSNames: n.urls.DNSNames,
 		DNSServices:  func(ctx context.Context) ([]admin.DNSService, error) { return n.urls.DNSServices(ctx, n.mta) },
-		AddAddresses: n.reach.addAdvice, Reachability: n.reach.describe, Affairs: n.affairs, Zones: n.dns,
-		Providers: n.providers, Mailboxes: n.mailboxes, MailSpool: n.spool, Calendars: n.calendars, Files: n.files,
-		Ready: n.ready, Names: n.observer.Names.Current, DrainDisk: n.drainDisk,
-		AskPrograms: n.askPrograms, ReloadRoutes: n.reloadRoutes, OwnHost: n.urls.OwnHost, Hostnames: n.urls.Hostnames(),
-		History: n.gatherHistory, WorkersAt: n.workersAt, Certificates: n.listCertificates,
+		AddAddresses: func(d *admin.DNS) { n.urls.AddAdvice(d, n.reach.Snapshot()) },
+		Reachability: n.reach.Describe, Affairs: n.affairs, Zones: n.dns, Providers: n.providers, Ready: n.ready,
+		Names: n.observer.Names.Current, DrainDisk: n.drainDisk, AskPrograms: n.askPrograms, ReloadRoutes: n.reloadRoutes,
+		OwnHost: n.urls.OwnHost, Hostnames: n.urls.Hostnames(), History: n.history.Gather,
+		WorkersAt: n.remoteWorkers().WorkersAt, Mailboxes: n.mailboxes, MailSpool: n.spool, Calendars: n.calendars,
+		Files: n.files,
+		Certificates: func(ctx context.Context) ([]admin.Certificate, error) {
+			return status.Certificates(ctx, n.cert, n.certificates)
+		},
 		BucketSettings: n.bucketSettings(), Placement: func() catalog.Layout { return n.members.State().Layout() },
 		Metrics: n.observer.Handler(), MetricsOpen: n.c.MetricsOpen, Token: n.token, Logger: n.log,
-		Config: configAPI{n.settings, n},
+		Config: bootstrap.Replacer{
+			Service: n.settings, Dir: n.dir, ClusterID: n.cluster.ID, HasBlockDirs: len(n.c.BlockDirs) > 0,
+			Catalog: n.catalog, Cluster: n.clusterAdmin, People: n.people, RestartSelf: n.restart, Logger: n.log,
+		},
 	}))))
+}
+
+// bucketSettings have a small S3 server of their own, so that operators get through while clients fill the other one.
+func (n *node) bucketSettings() adminserver.BucketSettings {
+	return s3.Settings{
+		Server:  s3.New(s3.Options{Begin: s3.On(n.store), Region: n.c.Region, Logger: n.log, DocumentMemory: 8 << 20}),
+		Refused: func(reason string) error { return &admin.Error{Code: admin.Invalid, Message: reason} },
+	}
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"net"
 	"net/http"
 
 	"grange/internal/console"
@@ -9,6 +10,7 @@ import (
 	"grange/internal/identity/oidc"
 	"grange/internal/netx/frontend"
 	"grange/internal/node/config"
+	"grange/internal/ops/reachability"
 )
 
 // consoleService shows people the pages for their account.
@@ -17,7 +19,7 @@ func (n *node) consoleService() frontend.Service {
 		Name: "console", Address: n.c.ConsoleListen, Scheme: "http",
 		Connections: n.budget.connections, Strangers: n.budget.strangers / 2,
 		Start: func(f *frontend.Frontend) frontend.Server {
-			return frontend.NewHTTPServer(f, n.membership.only(n.console))
+			return frontend.NewHTTPServer(f, n.readiness.RefuseIfExpelled(n.console))
 		},
 	}
 }
@@ -61,4 +63,16 @@ func (n *node) openConsole(context.Context) error {
 	n.console = n.tellsMailSettings(n.console)
 	n.openJMAP(browsers, pages.HasContents)
 	return nil
+}
+
+// membersWeb is what the console needs for the members' sites.
+func (n *node) membersWeb() console.Web {
+	url := n.urls.SiteURL
+	if n.c.ConsoleDomain != "" && n.c.WebTLSListen == config.Off { // behind the same proxy as the pages
+		url = func(host string) string { return "https://" + host + "/" }
+	}
+	return console.Web{
+		Sites: n.sites, URL: url, Addresses: n.reach.Advised(reachability.WebServices),
+		Resolver: net.DefaultResolver,
+	}
 }

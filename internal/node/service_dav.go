@@ -16,7 +16,9 @@ func (n *node) davService() frontend.Service {
 	return frontend.Service{
 		Name: "dav", Address: n.c.DAVListen, Scheme: "http",
 		Connections: n.budget.connections, Strangers: n.budget.strangers / 2,
-		Start: func(f *frontend.Frontend) frontend.Server { return frontend.NewHTTPServer(f, n.membership.only(n.dav)) },
+		Start: func(f *frontend.Frontend) frontend.Server {
+			return frontend.NewHTTPServer(f, n.readiness.RefuseIfExpelled(n.dav))
+		},
 	}
 }
 

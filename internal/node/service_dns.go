@@ -18,7 +18,7 @@ func (n *node) dnsService() frontend.Service {
 		Start: func(*frontend.Frontend) frontend.Server {
 			return nameserver.New(n.dnsSocket, nameserver.Options{
 				Zones: n.dns, Answered: n.observer.DNSQueries(),
-				Intercept: func(packet []byte, client netip.Addr) []byte { return n.reach.responder.Answer("dns", packet, client) },
+				Intercept: func(packet []byte, client netip.Addr) []byte { return n.reach.Responder.Answer("dns", packet, client) },
 			})
 		},
 	}

@@ -14,7 +14,7 @@ func (n *node) k2vService() frontend.Service {
 		Name: "k2v", Address: n.c.K2VListen, Scheme: "http", TLS: true,
 		Connections: n.budget.connections, Strangers: n.budget.strangers / 2,
 		Start: func(f *frontend.Frontend) frontend.Server {
-			return frontend.NewHTTPServer(f, n.membership.only(n.itemsAPI(f.Waiters)))
+			return frontend.NewHTTPServer(f, n.readiness.RefuseIfExpelled(n.itemsAPI(f.Waiters)))
 		},
 	}
 }

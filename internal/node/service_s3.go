@@ -14,7 +14,7 @@ func (n *node) s3Service() frontend.Service {
 		Name: "s3", Address: n.c.S3Listen, Scheme: "http", TLS: true,
 		Connections: n.budget.connections, Strangers: n.budget.strangers,
 		Start: func(f *frontend.Frontend) frontend.Server {
-			return frontend.NewHTTPServer(f, n.membership.only(n.objectsAPI()))
+			return frontend.NewHTTPServer(f, n.readiness.RefuseIfExpelled(n.objectsAPI()))
 		},
 	}
 }

@@ -26,7 +26,7 @@ func (n *node) webService() frontend.Service {
 					h = n.certificates.Challenge(n.certificates.Redirect(port, h))
 				}
 			}
-			return frontend.NewHTTPServer(f, n.membership.only(h))
+			return frontend.NewHTTPServer(f, n.readiness.RefuseIfExpelled(h))
 		},
 	}
 }
@@ -38,7 +38,7 @@ func (n *node) webTLSService() frontend.Service {
 		TLSConfig:   func() *tls.Config { return n.certificates.TLSConfig() },
 		Connections: n.budget.connections, Strangers: n.budget.strangers,
 		Start: func(f *frontend.Frontend) frontend.Server {
-			s := frontend.NewHTTPServer(f, n.membership.only(n.web))
+			s := frontend.NewHTTPServer(f, n.readiness.RefuseIfExpelled(n.web))
 			s.Protocols.SetHTTP2(true) // a page has many small files
 			return s
 		},

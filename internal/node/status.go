@@ -2,26 +2,27 @@ package node
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/admin/historyadmin"
+	"grange/internal/admin/workeradmin"
 	"grange/internal/lib/memlimit"
-	"grange/internal/lib/worker"
+	"grange/internal/node/config"
+	"grange/internal/node/status"
 	"grange/internal/ops/health"
+	"grange/internal/raft/raftgroup"
+	"grange/internal/raft/transport"
 )
 
 // status gathers what GET /v1/status tells.
 func (n *node) status(ctx context.Context) admin.Status {
 	s := admin.Status{
 		Version: Version(), Node: n.dir.Node.String(), Name: n.members.State().Nodes[n.dir.Node].Name,
-		Cluster: n.dir.Identity.Cluster, Started: n.started.UTC(),
-		Region: n.c.Region, DataDir: n.dir.Path,
+		Cluster: n.dir.Identity.Cluster, Started: n.started.UTC(), Region: n.c.Region, DataDir: n.dir.Path,
 		Listeners: admin.Listeners{"rpc": n.endpoint.Address()},
-		Memory:    admin.Memory{Limit: n.limit, Used: memlimit.Used()},
-		Groups:    n.groupStatus(), Disks: n.diskStatus(), Public: new(n.reach.describe(ctx, false)),
-		Reads: n.readStatus(),
+		Memory:    admin.Memory{Limit: n.limit, Used: memlimit.Used()}, Groups: n.reporter.GroupStatus(),
+		Disks: n.storage.Disks(), Public: new(n.reach.Describe(ctx, false)), Reads: n.readStatus(),
 	}
 	for _, service := range n.services() {
 		s.Listeners[service.Name] = service.Address // "off", unless it has a frontend
@@ -29,87 +30,61 @@ func (n *node) status(ctx context.Context) admin.Status {
 	for _, f := range n.frontends {
 		s.Listeners[f.Name] = f.Listener.Addr().String()
 	}
-	settings := health.MemberSettings{s.Node: n.sharedSettings()}
-	switch {
-	case n.membership.expelled(): // what it remembers of the cluster is worth nothing
-		s.Events, s.Findings = n.ownEvents(), n.membership.findings()
-	case len(n.members.State().Nodes) > 1:
-		facts := n.clusterFacts(ctx)
-		s.Findings = n.waitingFindings(time.Now())
-		s.AddCluster(facts)
-		maps.Copy(settings, facts.MemberSettings())
-	default:
-		s.Events = n.ownEvents()
-		s.Findings = slices.Concat(n.findings(time.Now()), health.CheckSingleNodeBlocks(n.repair.Load().Report().Missing),
-			n.waitingFindings(time.Now()))
-		own := n.space(time.Now())
-		own.Partitions = 1
-		s.Spaces = []admin.NodeSpace{own}
-	}
-	if served, written := n.ready(); served == nil && written != nil {
-		s.Findings = append(s.Findings, health.Found(health.Critical, "writes-refused", written).Advise("do.make-room"))
-	}
-	if u, err := n.clusterAdmin.Upgrade(ctx); err == nil && u.UnderWay() {
-		s.Upgrade = &u
-	}
-	for _, w := range n.workers.Workers() {
-		s.Workers.Total++
-		switch w.State {
-		case string(worker.Busy):
-			s.Workers.Busy++
-		case string(worker.Paused):
-			s.Workers.Paused++
-		case string(worker.Failed):
-			s.Workers.Failed++
-		}
-	}
-	n.addBackupStatus(&s, time.Now())
-	if !n.membership.expelled() {
+	settings := n.reporter.Complete(ctx, &s)
+	if !n.expulsion.Expelled() {
 		n.rotation.AddStatus(&s, settings)
-		s.Findings = append(s.Findings, n.routeFindings(ctx)...)
-		s.Findings = append(s.Findings, n.certificateFindings(time.Now())...)
+		s.Findings = append(s.Findings, status.RouteFindings(ctx, n.catalog.View(), n.routes)...)
+		s.Findings = append(s.Findings, health.CheckACME(n.certificates.Findings(n.ended, time.Now()))...)
 	}
 	s.Findings = append(s.Findings, health.CheckWebhooks(s.Events)...)
 	s.Services = n.serviceStatus(&s)
 	return s
 }
 
-// ownEvents are the events in the groups that this node leads.
-func (n *node) ownEvents() admin.Events {
-	r := n.notifier.Report()
-	out := admin.Events{Waiting: r.Waiting, Lost: r.Lost}
-	for _, f := range r.Failing {
-		out.Failing = append(out.Failing, admin.FailingWebhook{Name: f.Name, Error: f.Err.Error()})
+// openStatus lets other nodes ask how this one is, and manage its workers.
+func (n *node) openStatus() {
+	n.reporter = &status.Reporter{
+		Self: n.dir.Node, Storage: n.storage, Groups: n.groups, LocalGroups: n.localGroups, Catalog: n.catalog,
+		Members: n.members, Expulsion: n.expulsion, Cluster: n.clusterAdmin, Blocks: n.shared, Repair: n.repair.Load(),
+		Notifier: n.notifier, Workers: n.workers.Load, Findings: n.findings, Asked: n.asked, Settings: n.sharedSettings,
+		Ready: n.ready, Ended: n.ended,
 	}
-	return out
+	n.history = &historyadmin.Service{
+		Recorder: &n.observer.History, Store: n.storage.Meta, StoredBytes: n.storage.StoredBytes,
+		DiskFull: n.storage.Room.IsFull, Members: n.members, Cluster: n.clusterAdmin, Logger: n.log,
+	}
+	n.rpc.Methods.Handle(n.clusterAdmin.StatusHandlers())
+	n.rpc.Methods.Handle(map[string]transport.Handler{
+		historyadmin.Method: n.history.Handle, workeradmin.Method: n.remoteWorkers().Handle,
+	})
 }
 
-func (n *node) groupStatus() []admin.Group {
-	ctx, cancel := context.WithTimeout(n.ended, 5*time.Second)
-	defer cancel()
-	all := []admin.Group{}
-	for _, g := range n.groups.Groups() {
-		out := admin.Group{ID: uint32(g)}
-		s, err := n.groups.Status(ctx, g)
-		if err != nil {
-			out.Error = err.Error()
-		} else {
-			out.Leader, out.Term, out.Commit, out.Applied, out.LogBytes = s.Leading, s.Term, s.Commit, s.Applied,
-				uint64(max(s.LogBytes, 0))
-		}
-		all = append(all, out)
-	}
-	return all
+// serviceStatus lists the services that are set up, as far as this node's settings and its replica of the catalog tell.
+func (n *node) serviceStatus(s *admin.Status) []health.ServiceStatus {
+	atProviders, _ := n.providers.List() // an error has a finding of its own
+	return health.NewServices(map[health.ServiceName]bool{
+		health.StorageService:      true,
+		health.ListenerService:     true,
+		health.ReachabilityService: s.Whole != nil && s.Public.HasAddresses(),
+		health.NameService:         n.c.DNSListen != config.Off || len(atProviders) > 0,
+		health.CertificateService:  n.c.WebTLSListen != config.Off || n.cert != nil,
+		health.MailService:         n.c.HasMail(),
+		health.BackupService:       s.Backup != nil || s.BackupTarget != "",
+		health.AlertService:        n.alerts.HasTargets(),
+	})
 }
 
-func (n *node) diskStatus() []admin.Disk {
-	all := []admin.Disk{}
-	for _, d := range n.blocks.Stats() {
-		all = append(all, admin.Disk{
-			ID: d.Disk.ID.String(), Path: d.Disk.Path, State: string(d.State), Capacity: d.Space.Capacity,
-			Used: d.Space.Used, Live: d.Live, Garbage: d.Garbage, Free: d.Space.Free, Segments: d.Segments,
-			Draining: d.Draining, Drained: d.Drained,
-		})
+// readModes are the values of cluster.reads.
+var readModes = map[string]raftgroup.ReadMode{
+	"auto": raftgroup.ReadAuto, "index": raftgroup.ReadIndex, "lease": raftgroup.ReadLease,
+}
+
+// readStatus says which read mode holds on this node, and why.
+func (n *node) readStatus() *health.ReadStatus {
+	now := n.groups.ReadStatus()
+	s := &health.ReadStatus{Setting: n.c.Reads, Mode: "index", Reason: now.Reason, LocalGroups: now.LocalGroups}
+	if now.Leases {
+		s.Mode = "lease"
 	}
-	return all
+	return s
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -29,7 +30,7 @@ const (
 
 // tasks are the background work of this node.
 func (n *node) tasks() ([]worker.Spec, error) {
-	scrubber, err := scrub.New(n.meta, n.blocks)
+	scrubber, err := scrub.New(n.storage.Meta, n.storage.Blocks)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +104,7 @@ func (n *node) tasks() ([]worker.Spec, error) {
 		},
 		worker.Spec{
 			Name: "drain", Description: "Moves the blocks of a disk that is to be taken out to the other disks",
-			Step: n.drain, Interval: drainEvery, Tranquility: 1,
+			Step: n.storage.DrainStep, Interval: drainEvery, Tranquility: 1,
 		},
 		worker.Spec{
 			Name: "repair", Description: "Compares this node's blocks with what the index names, and fetches what is missing",
@@ -124,7 +125,7 @@ func (n *node) garbageStep() func(context.Context) (worker.Progress, error) {
 // lifecycleTask ends what the lifecycle rules of the buckets say has had its time, in the groups that this node leads.
 func (n *node) lifecycleTask() worker.Spec {
 	w := n.store.NewLifecycle(store.LifecycleOptions{
-		Groups: n.groups.Groups, Calendar: lifecycle.Calendar{Day: n.o.Loaded.LifecycleDay}, Places: n.meta,
+		Groups: n.groups.Groups, Calendar: lifecycle.Calendar{Day: n.o.Loaded.LifecycleDay}, Places: n.storage.Meta,
 	})
 	step := func(ctx context.Context) (worker.Progress, error) {
 		p, err := w.Step(ctx)
@@ -192,12 +193,22 @@ func sweepStep(s *store.Sweep) func(context.Context) (worker.Progress, error) {
 // compact gives room back: that of deleted blocks, and that of deleted records once their disk is short of it.
 func (n *node) compact(ctx context.Context) (worker.Progress, error) {
 	var found bool
-	if n.room.IsTight() {
+	if n.storage.Room.IsTight() {
 		var err error
-		if found, err = n.meta.Reclaim(ctx); err != nil {
+		if found, err = n.storage.Meta.Reclaim(ctx); err != nil {
 			return worker.Progress{}, fmt.Errorf("give back the room of deleted records: %w", err)
 		}
 	}
-	p, more, err := n.blocks.CompactStep(ctx)
+	p, more, err := n.storage.Blocks.CompactStep(ctx)
 	return worker.Progress{Done: p.Done, Total: p.Total, Idle: !more && !found}, err
+}
+
+// tidyThings ends what members have deleted or shared for a time. The leader of the catalog does it, and only while a
+// majority of the clocks is known.
+func (n *node) tidyThings(ctx context.Context) (worker.Progress, error) {
+	now := n.clocks.Now()
+	if !n.leads(id.SystemGroup) || now.IsZero() {
+		return worker.Progress{Idle: true}, nil
+	}
+	return worker.Progress{Idle: true}, errors.Join(n.sites.Tidy(ctx, now), n.files.Tidy(ctx))
 }

@@ -1,8 +1,6 @@
 package node
 
 import (
-	"errors"
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -10,11 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"grange/internal/lib/id"
 	"grange/internal/netx/certfile"
 	"grange/internal/node/config"
 	"grange/internal/node/datadir"
-	tlsnet "grange/internal/raft/transport/tls"
 )
 
 // waitForProblem waits until the status of the node has a problem with these words.
@@ -55,46 +51,17 @@ func TestANodeAloneTellsWhatALostDiskTookWithIt(t *testing.T) {
 	r.waitForProblem(t, l, "1 block (488 KiB) is on none of the disks")
 }
 
-func TestARefusedNodeIsWarnedOfOnceAndATwinIsAProblemWhileItTries(t *testing.T) {
-	var r refusals
-	now := time.Now()
-	twin := fmt.Errorf("greet: %w", tlsnet.ErrDuplicate)
-	member := id.Node{1}
-	if !r.note(member, true, twin, now) {
-		t.Error("the first refusal is not worth a warning")
-	}
-	if r.note(member, true, twin, now.Add(time.Second)) {
-		t.Error("the second one within a second is")
-	}
-	if got := r.findings(now.Add(2 * time.Second)); len(got) != 1 || !strings.Contains(got[0].Text, "node "+member.Short()+
-		" runs twice") {
-		t.Errorf("got %q", got)
-	}
-	if got := r.findings(now.Add(2 * time.Minute)); len(got) != 0 {
-		t.Errorf("after it stopped: got %q", got)
-	}
-	if !r.note(member, true, twin, now.Add(refusalPause)) {
-		t.Error("what lasts is not said again")
-	}
-	for n := range byte(100) {
-		if warned := r.note(id.Node{2, n}, false, errors.New("stranger"), now); warned != (n == 0) {
-			t.Errorf("stranger %d: got a warning: %t", n, warned)
-		}
-	}
-	if len(r.mu.of) != 2 {
-		t.Errorf("strangers take %d places", len(r.mu.of)-1)
-	}
-}
-
 func TestACertificateThatEndsIsAProblem(t *testing.T) {
 	dir := t.TempDir()
 	certFile, keyFile := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
 	writeCertificate(t, certFile, keyFile, 1) // good for an hour
 	c, err := certfile.Open(certFile, keyFile, nil)
 	must(t, err)
+	n := new(node)
+	n.cert = c
 	for at, want := range map[time.Duration]string{-72 * time.Hour: "", 0: "expires at", 2 * time.Hour: "expired on"} {
 		got := ""
-		for _, f := range (&node{cert: c}).certificateFileFindings(time.Now().Add(at)) {
+		for _, f := range n.certificateFileFindings(time.Now().Add(at)) {
 			got += f.String()
 		}
 		if !strings.Contains(got, want) || (got == "") != (want == "") {

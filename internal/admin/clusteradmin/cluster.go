@@ -15,6 +15,7 @@ import (
 	"grange/internal/cluster/membership"
 	"grange/internal/cluster/recovery"
 	"grange/internal/cluster/relay"
+	"grange/internal/cluster/repair"
 	"grange/internal/lib/id"
 	"grange/internal/lib/quorum"
 	"grange/internal/ops/health"
@@ -35,10 +36,9 @@ type Options struct {
 	Quorum    *quorum.Monitor
 	// StoredBytes is the size of the blocks on this node.
 	StoredBytes func() int64
-	// Report asks a node, which may be this one, for its status. It is empty if the node does not answer.
-	Report func(context.Context, id.Node) health.NodeReport
-	// Facts collects the status of all nodes.
-	Facts func(context.Context) health.ClusterFacts
+	// OwnReport is the status of this node, and OwnRepair that of its repair.
+	OwnReport func(context.Context) health.NodeReport
+	OwnRepair func() repair.Report
 }
 
 // Service implements adminserver.Cluster.

@@ -126,7 +126,7 @@ func (c *Service) doubts(ctx context.Context, s *membership.State) (all []string
 		if n.Proposed == nil || n.Proposed.Capacity == 0 {
 			continue
 		}
-		own := c.o.Report(ctx, n.ID)
+		own := c.report(ctx, n.ID)
 		if own.Space == nil {
 			continue
 		}

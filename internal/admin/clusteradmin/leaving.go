@@ -60,7 +60,7 @@ func (c *Service) mayGo(ctx context.Context, s *membership.State, n id.Node) err
 			return nil
 		}
 		var status health.Status
-		status.AddCluster(c.o.Facts(ctx))
+		status.AddCluster(c.Facts(ctx))
 		i := slices.IndexFunc(status.Whole.Leaving, func(l admin.Leaving) bool { return l.Node == n.String() })
 		if i < 0 {
 			return nil // they have just proven it

@@ -303,3 +303,10 @@ func (d *Dir) Close() error {
 	// Closing alone is not enough: a child that is just being started still holds a copy of the descriptor.
 	return errors.Join(unix.Flock(int(d.lock.Fd()), unix.LOCK_UN), d.lock.Close())
 }
+
+// HasYetToJoin reports that the directory at path is new, or is known to belong to no cluster.
+func HasYetToJoin(path string) bool {
+	var known Identity
+	raw, err := os.ReadFile(filepath.Join(path, IdentityName))
+	return errors.Is(err, fs.ErrNotExist) || err == nil && json.Unmarshal(raw, &known) == nil && known.Cluster == ""
+}

@@ -8,9 +8,11 @@ import (
 	"strings"
 
 	"grange/internal/admin"
+	"grange/internal/cluster/reach"
 	"grange/internal/dns/dnszone"
 	"grange/internal/mail/mta"
 	"grange/internal/node/config"
+	"grange/internal/ops/reachability"
 )
 
 // DNSProfile is what follows from this node's settings.
@@ -57,4 +59,24 @@ func (e *Directory) DNSServices(ctx context.Context, mail *mta.MTA) (all []admin
 		}
 	}
 	return all, cmp.Or(err, badPort)
+}
+
+// AddAdvice fills in where each name should lead, and which other addresses belong to members.
+func (e *Directory) AddAdvice(d *admin.DNS, s reach.Snapshot) {
+	d.Addresses = reachability.AddressTexts(s.Addresses(reachability.WebServices...))
+	for i, name := range d.Names {
+		d.Names[i].Expected = d.Addresses
+		if name.Name == e.c.MailHost {
+			d.Names[i].Expected = reachability.AddressTexts(s.Addresses(reachability.MailServices...))
+		}
+	}
+	for _, n := range s.Nodes {
+		for _, a := range n.Addresses {
+			if n.State == reach.Unknown {
+				d.Unmeasured = append(d.Unmeasured, a.IP.String())
+			} else {
+				d.Measured = append(d.Measured, a.IP.String())
+			}
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"errors"
 	"math"
 	"strings"
 	"time"
@@ -77,4 +78,27 @@ func CheckPortMapping(status portmap.Status) []Finding {
 		return nil
 	}
 	return []Finding{f}
+}
+
+// ListenerFailure is a service that a node runs without, since its listener could not be opened.
+type ListenerFailure struct {
+	Setting, Address string
+	Err              error
+}
+
+// CheckListeners reports the listeners that could not be opened.
+func CheckListeners(failures []ListenerFailure) (all []Finding) {
+	for _, f := range failures {
+		all = append(all, Found(Degraded, "listener-failed", f.Setting, f.Address, innermost(f.Err)).
+			About(f.Setting).Advise("do.free-port", f.Setting))
+	}
+	return all
+}
+
+// innermost is the cause of an error without the steps that failed by it.
+func innermost(err error) error {
+	for cause := errors.Unwrap(err); cause != nil; cause = errors.Unwrap(err) {
+		err = cause
+	}
+	return err
 }

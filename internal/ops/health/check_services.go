@@ -1,11 +1,15 @@
 package health
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"grange/internal/dns/dnsprovider"
 	"grange/internal/dns/dnszone"
+	"grange/internal/ops/alert"
 	"grange/internal/store/kms"
+	"grange/internal/web/certificates"
 )
 
 // certificateLeft is how long before its end a certificate is a problem. Those that live for days are renewed sooner.
@@ -82,6 +86,30 @@ func CheckWebhooks(e Events) (all []Finding) {
 	for _, f := range e.Failing {
 		all = append(all, Found(Degraded, "webhook-fails", f.Name, f.Error).About(f.Name).
 			Advise("do.repair-webhook"))
+	}
+	return all
+}
+
+// CheckACME reports the names that have no certificate, or will have none.
+func CheckACME(problems []certificates.Finding) (all []Finding) {
+	for _, f := range problems {
+		state := Healthy
+		if f.Broken {
+			state = Degraded
+		}
+		found := FindingOf(state, f.Text).About(f.Name)
+		if f.Remedy != "" {
+			found = found.Advise("do.certificate", f.Remedy)
+		}
+		all = append(all, found)
+	}
+	return all
+}
+
+// CheckAlertTargets reports the targets that take no messages. The map has their errors by name.
+func CheckAlertTargets(failing map[string]string) (all []Finding) {
+	for _, name := range slices.Sorted(maps.Keys(failing)) {
+		all = append(all, Found(Healthy, alert.FailingKind, name, failing[name]).About(name).Advise("do.test-alert", name))
 	}
 	return all
 }

@@ -92,3 +92,11 @@ func CheckSingleNodeBlocks(missing repair.Tally) []Finding {
 	return []Finding{Found(Critical, "blocks-lost.alone", missing.Blocks, phrase.Bytes(missing.Bytes)).
 		Advise("do.bring-disk")}
 }
+
+// CheckMetadata reports the error that has stopped the metadata store, if there is one.
+func CheckMetadata(err error) []Finding {
+	if err != nil {
+		return []Finding{Found(Critical, "metadata-failed", err).Advise("do.restart")}
+	}
+	return nil
+}
