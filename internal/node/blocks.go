@@ -23,6 +23,7 @@ import (
 	"grange/internal/lib/spool"
 	"grange/internal/mail/mta"
 	"grange/internal/mail/mta/resolver"
+	"grange/internal/netx/route"
 	"grange/internal/node/config"
 	"grange/internal/node/telemetry"
 	"grange/internal/store"
@@ -100,7 +101,10 @@ func (n *node) buildStore(context.Context) error {
 		Spool: spool.New(n.c.DataDir, n.budget.documents/8, files.SpoolBytes),
 	})
 	n.openMailboxes()
-	n.hosts = &signin.Hosts{People: n.people, Pages: n.urls.ConsoleURL, Route: n.loginRoute, Logger: n.log}
+	n.hosts = &signin.Hosts{
+		People: n.people, Pages: n.urls.ConsoleURL, Logger: n.log,
+		Route: func(host, escapedPath string) *route.Route { return n.routes.LoginRoute(host, escapedPath) },
+	}
 	n.notifier = n.store.NewNotifier(n.groups.Groups)
 	n.accessLog = n.newAccessLog()
 	return nil

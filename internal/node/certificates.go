@@ -1,21 +1,22 @@
 package node
 
 import (
-	"context"
 	"crypto/x509"
 	"fmt"
-	"slices"
-	"strings"
 
 	"grange/internal/lib/textfile"
 	"grange/internal/node/config"
+	"grange/internal/node/endpoints"
 	"grange/internal/web/certificates"
 )
 
 // openCertificates makes what has the certificates of sites and other programs. A node that does not speak TLS with
 // visitors orders none, and only tells how they are.
 func (n *node) openCertificates() error {
-	o := certificates.Options{Catalog: n.catalog, Serves: n.hasName, Own: n.cert.Present, Now: n.clocks.Now}
+	names := endpoints.CertificateNames{
+		Directory: n.urls, Routes: n.routes.Router, Zones: n.dns, Sites: n.sites, IsMailName: n.isMailName,
+	}
+	o := certificates.Options{Catalog: n.catalog, Serves: names.Serves, Own: n.cert.Present, Now: n.clocks.Now}
 	if n.c.WebTLSListen == config.Off {
 		n.certificates = certificates.New(o)
 		return nil
@@ -45,20 +46,4 @@ func (n *node) openCertificates() error {
 	n.certificates = certificates.New(o)
 	n.run("certificates", n.certificates.Run)
 	return nil
-}
-
-// hasName is nil for a name that visitors find something under: a site, or another program. Of the names that a route
-// with a star takes there is no end, so that only a certificate with a star serves them.
-func (n *node) hasName(ctx context.Context, host string) error {
-	if n.routes.Route(host) != nil || n.routes.HasPathRoutes(host) || n.urls.IsAPIName(host) || n.isMailName(host) {
-		return nil
-	}
-	_, domain, _ := strings.Cut(host, ".")
-	if _, ok := n.routes.Handler(host); ok && slices.Contains(n.c.ACMEWildcards, domain) {
-		return nil
-	}
-	if domain != n.c.WebDomain && n.dns.ServesWildcard(domain) { // a wildcard route, or buckets by name
-		return nil
-	}
-	return n.sites.Serves(ctx, host)
 }

@@ -4,15 +4,13 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
-	"strings"
 	"time"
-
-	"github.com/miekg/dns"
 
 	"grange/internal/dns/dnsprovider"
 	"grange/internal/dns/dnsprovider/backend"
 	"grange/internal/lib/id"
 	"grange/internal/lib/textfile"
+	"grange/internal/node/endpoints"
 	"grange/internal/ops/health"
 )
 
@@ -20,8 +18,9 @@ import (
 func (n *node) newDNSProviders() *dnsprovider.Service {
 	return dnsprovider.New(dnsprovider.Options{
 		Store: dnsprovider.CatalogStore{Catalog: n.catalog}, Cluster: hex.EncodeToString(n.cluster.ID[:]), Logger: n.log,
-		Records: n.dnsRecords, IsNameServer: n.isNameServer, IsWriter: func() bool { return n.leads(id.SystemGroup) },
-		Synced: n.observer.DNSProviderSyncs(),
+		Records: n.dnsRecords, IsWriter: func() bool { return n.leads(id.SystemGroup) },
+		IsNameServer: func(host string) bool { return endpoints.IsNameServer(n.dns, host) },
+		Synced:       n.observer.DNSProviderSyncs(),
 	})
 }
 
@@ -42,21 +41,6 @@ func readUpdateServer(address, keyFile string) (*backend.UpdateServer, error) {
 		return nil, fmt.Errorf("%s: %w", keyFile, err)
 	}
 	return server, nil
-}
-
-// isNameServer tells whether a host is in the NS records of one of the cluster's zones.
-func (n *node) isNameServer(host string) bool {
-	if !strings.HasPrefix(host, "ns-") { // spares a pass over the zones for most names
-		return false
-	}
-	for origin, zone := range n.dns.Current() {
-		for _, rr := range zone.Records() {
-			if ns, ok := rr.(*dns.NS); ok && ns.Hdr.Name == origin && ns.Ns == host+"." {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // dnsProviderFindings are told by the writer only, so that each is listed once.

@@ -74,7 +74,6 @@ import (
 	"grange/internal/store/placement"
 	"grange/internal/web/certificates"
 	"grange/internal/web/site"
-	"grange/internal/web/upstream"
 )
 
 // node is a node on its way up, running, or on its way down. Each step of [node.start] sets some of its parts, which
@@ -184,7 +183,7 @@ type serviceParts struct {
 	affairs   *association.Service
 
 	sites        *site.Sites
-	routes       *upstream.Router
+	routes       *endpoints.RouteTable
 	certificates *certificates.Manager
 	dns          *dnszone.Service
 	providers    *dnsprovider.Service

@@ -39,7 +39,7 @@ func (n *node) openAdminAPI() {
 		Self: n.dir.Node, Ended: n.ended, Meta: n.storage.Meta, Disks: n.storage.Blocks, Blocks: n.shared,
 		Repair: n.repair.Load(),
 		Groups: n.groups, Members: n.members, Network: n.rpc, Asked: n.asked, Store: n.store, Notifier: n.notifier,
-		AccessLog: n.accessLog, Routes: n.routes, Frontends: n.frontends, Workers: n.workers.Load().Workers,
+		AccessLog: n.accessLog, Routes: n.routes.Router, Frontends: n.frontends, Workers: n.workers.Load().Workers,
 	})
 	n.adminAPI.now.Store(new(http.Handler(adminserver.New(adminserver.Options{
 		Catalog: n.catalog, Store: n.store, Workers: n.workers.Load(), Cluster: n.clusterAdmin, Backups: n.backups,
@@ -48,7 +48,7 @@ func (n *node) openAdminAPI() {
 		DNSServices:  func(ctx context.Context) ([]admin.DNSService, error) { return n.urls.DNSServices(ctx, n.mta) },
 		AddAddresses: func(d *admin.DNS) { n.urls.AddAdvice(d, n.reach.Snapshot()) },
 		Reachability: n.reach.Describe, Affairs: n.affairs, Zones: n.dns, Providers: n.providers, Ready: n.ready,
-		Names: n.observer.Names.Current, DrainDisk: n.drainDisk, AskPrograms: n.askPrograms, ReloadRoutes: n.reloadRoutes,
+		Names: n.observer.Names.Current, DrainDisk: n.drainDisk, AskPrograms: n.askPrograms, ReloadRoutes: n.routes.Reload,
 		OwnHost: n.urls.OwnHost, Hostnames: n.urls.Hostnames(), History: n.history.Gather,
 		WorkersAt: n.remoteWorkers().WorkersAt, Mailboxes: n.mailboxes, MailSpool: n.spool, Calendars: n.calendars,
 		Files: n.files,

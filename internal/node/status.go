@@ -33,7 +33,7 @@ func (n *node) status(ctx context.Context) admin.Status {
 	settings := n.reporter.Complete(ctx, &s)
 	if !n.expulsion.Expelled() {
 		n.rotation.AddStatus(&s, settings)
-		s.Findings = append(s.Findings, status.RouteFindings(ctx, n.catalog.View(), n.routes)...)
+		s.Findings = append(s.Findings, status.RouteFindings(ctx, n.catalog.View(), n.routes.Router)...)
 		s.Findings = append(s.Findings, health.CheckACME(n.certificates.Findings(n.ended, time.Now()))...)
 	}
 	s.Findings = append(s.Findings, health.CheckWebhooks(s.Events)...)

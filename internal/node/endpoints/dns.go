@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/miekg/dns"
+
 	"grange/internal/admin"
 	"grange/internal/cluster/reach"
 	"grange/internal/dns/dnszone"
@@ -79,4 +81,19 @@ func (e *Directory) AddAdvice(d *admin.DNS, s reach.Snapshot) {
 			}
 		}
 	}
+}
+
+// IsNameServer tells whether a host is in the NS records of one of the cluster's zones.
+func IsNameServer(zones *dnszone.Service, host string) bool {
+	if !strings.HasPrefix(host, "ns-") { // spares a pass over the zones for most names
+		return false
+	}
+	for origin, zone := range zones.Current() {
+		for _, rr := range zone.Records() {
+			if ns, ok := rr.(*dns.NS); ok && ns.Hdr.Name == origin && ns.Ns == host+"." {
+				return true
+			}
+		}
+	}
+	return false
 }

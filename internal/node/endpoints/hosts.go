@@ -115,9 +115,9 @@ func routeHolders(v catalog.View, name string) (all []hostname.Holder, _ error) 
 	return all, err
 }
 
-// IsAPIName tells whether a name is that of an API or the console. Buckets by name have a wildcard certificate, or
+// isAPIName tells whether a name is that of an API or the console. Buckets by name have a wildcard certificate, or
 // none.
-func (e *Directory) IsAPIName(host string) bool {
+func (e *Directory) isAPIName(host string) bool {
 	return host != "" && (host == e.c.K2VDomain || host == e.c.DAVDomain) || e.isConsoleName(host) ||
 		slices.Contains(e.c.S3RootDomains, host)
 }
