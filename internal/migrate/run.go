@@ -46,7 +46,8 @@ type Run struct {
 	expected map[string]string // person's name by login name in lower case
 }
 
-// ExpectPerson records that a source has, or in a preview would have, created the person of an old login name.
+// ExpectPerson records that a source has, or in a preview would have, created the person of an old login name. An empty
+// name says that she was refused, so that her data must not go to whoever has that login name in the cluster.
 func (r *Run) ExpectPerson(login, name string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -612,6 +612,32 @@ func (c *Client) ChangeMailLimits(ctx context.Context, in admin.MailLimitsChange
 	return call(ctx, c, admin.OpChangeMailLimits, in, nil)
 }
 
+// ImportGroups calls POST /v1/import/groups.
+// Create or update groups from another directory.
+func (c *Client) ImportGroups(ctx context.Context, in admin.GroupImport) (admin.ImportResultList, error) {
+	return call(ctx, c, admin.OpImportGroups, in, nil)
+}
+
+// ImportPeople calls POST /v1/import/people.
+// Create or update people from another directory, with their password hashes and memberships.
+func (c *Client) ImportPeople(ctx context.Context, in admin.PersonImport) (admin.ImportResultList, error) {
+	return call(ctx, c, admin.OpImportPeople, in, nil)
+}
+
+// SendFirstLink calls POST /v1/people/{person}/first-link.
+// Mail an imported person without a password a link to choose one, unless that was done before.
+func (c *Client) SendFirstLink(
+	ctx context.Context, person string, in admin.FirstLinkRequest,
+) (admin.FirstLinkResult, error) {
+	return call(ctx, c, admin.OpSendFirstLink, in, nil, person)
+}
+
+// ExportDirectory calls POST /v1/export/people.
+// List people and groups in the form that an import takes, optionally with password hashes.
+func (c *Client) ExportDirectory(ctx context.Context, in admin.DirectoryPageRequest) (admin.DirectoryPage, error) {
+	return call(ctx, c, admin.OpExportDirectory, in, nil)
+}
+
 // CreatePerson calls POST /v1/people.
 // Create a person.
 func (c *Client) CreatePerson(ctx context.Context, in admin.NewPerson) (admin.Person, error) {

@@ -20,6 +20,7 @@ import (
 type People interface {
 	AccessKeys
 	StandingGrants
+	PeopleMigration
 
 	Create(ctx context.Context, by people.Actor, n people.NewPerson) (*people.Person, string, error)
 	Page(ctx context.Context, prefix, after string, limit int) ([]*people.Person, string, error)

@@ -103,6 +103,8 @@ type Options struct {
 	LoginClients LoginClients
 	// PeopleURL is where pages for people are, such as https://example.org; empty: this node shows none.
 	PeopleURL func() string
+	// Association is the association's name, as people write it, and LDAPBase the base DN of its directory.
+	Association, LDAPBase string
 	// Objects lists the files of sites.
 	Objects Objects
 	// DNSNames are the names that should lead to nodes by the settings.

@@ -93,7 +93,7 @@ func (h *Hosts) SignIn(w http.ResponseWriter, r *http.Request, to *route.Route) 
 	case err == nil:
 		p := one.Person
 		return &route.User{
-			Name: p.Name, Title: p.Label(), Email: email, Groups: groups,
+			Name: p.ExternalName(), Title: p.Label(), Email: email, Groups: groups,
 			Holds: func(ctx context.Context) bool {
 				_, _, err := h.session(ctx, host, token, to)
 				return err == nil

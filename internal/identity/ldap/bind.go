@@ -36,7 +36,11 @@ func (c *call) bind(ctx context.Context) error {
 	case !c.conn.secure && !c.conn.client.IsLoopback():
 		return refuse(ConfidentialityRequired, "From other machines passwords are taken over TLS only.")
 	}
-	at, err := c.conn.server.tree.find(name)
+	t, err := c.conn.currentTree()
+	if err != nil {
+		return err
+	}
+	at, err := t.find(name)
 	if err != nil && fromDomain(err).Code == InvalidDNSyntax {
 		return err
 	}
@@ -46,6 +50,7 @@ func (c *call) bind(ctx context.Context) error {
 	r, err := c.conn.server.o.Directory.Bind(ctx, at.name, string(password), c.conn.client)
 	if err == nil {
 		c.conn.reader = &r
+		c.conn.boundByOldDN = t.old.hasEntry(name)
 		c.share.Permit(ctx)
 	}
 	return err
@@ -70,7 +75,11 @@ func (c *call) extended(context.Context) error {
 	case name == whoAmI:
 		c.value = new("")
 		if r := c.conn.reader; r != nil {
-			*c.value = "dn:" + c.conn.server.tree.dn(place{aPerson, r.Name})
+			t, err := c.conn.currentTree()
+			if err != nil {
+				return err
+			}
+			*c.value = "dn:" + t.dn(place{aPerson, r.Name})
 		}
 		return nil
 	case name == startTLS:

@@ -40,9 +40,11 @@ type conn struct {
 	secure bool   // over TLS
 	client netip.Addr
 	reader *Reader // who has bound; nil: nobody
-	ending atomic.Bool
-	broken error // nothing more can be sent
-	begin  bool  // TLS, when the answer was sent
+	// boundByOldDN says that the last bind named an imported DN, so that the client expects such DNs.
+	boundByOldDN bool
+	ending       atomic.Bool
+	broken       error // nothing more can be sent
+	begin        bool  // TLS, when the answer was sent
 }
 
 func newConn(s *Server, raw net.Conn) *conn {

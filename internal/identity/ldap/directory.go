@@ -48,6 +48,7 @@ type Reader struct {
 type Person struct {
 	Name        string // by which the person signs in
 	ID          string // never changes, and is never another's
+	UUID        string // entryUUID; empty: derived from ID
 	DisplayName string
 	GivenName   string
 	Surname     string
@@ -69,6 +70,7 @@ type Unix struct {
 type Group struct {
 	Name        string
 	ID          string // as that of a person
+	UUID        string // as that of a person
 	Description string
 	Members     []string // people by name
 	Number      uint32   // on Unix machines; 0: it is none there

@@ -9,6 +9,8 @@
 //	ou=groups,BASE
 //	cn=NAME,ou=groups,BASE        a group: groupOfNames, and posixGroup likewise
 //
+// Imported entries can also be reached by the DNs that they had: see old_tree.go.
+//
 // An anonymous client sees what the server can do (the root DSE and the schema), a person sees that person, and a
 // [Reader] with All sees everything. People and groups come from a [Directory].
 //

@@ -1,12 +1,12 @@
 package ldap
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"grange/internal/identity/people"
 )
 
 // entry is something of the tree, as a client sees it.
@@ -63,7 +63,11 @@ func (t *tree) person(p *Person) *entry {
 	e := t.entry(place{aPerson, p.Name}, classes...)
 	full := firstOf(p.DisplayName, strings.TrimSpace(p.GivenName+" "+p.Surname), p.Name)
 	e.add("uid", p.Name)
-	e.add("cn", full)
+	if t.showsOld && t.old.homes[aPerson].attribute == "cn" {
+		e.add("cn", p.Name) // clients of such a directory log in by it, so no member may choose it
+	} else {
+		e.add("cn", full)
+	}
 	e.add("sn", firstOf(p.Surname, full)) // the class asks for one
 	e.add("givenName", p.GivenName)
 	e.add("displayName", full)
@@ -77,7 +81,7 @@ func (t *tree) person(p *Person) *entry {
 		e.add("loginShell", u.Shell)
 		e.add("gecos", ascii(full))
 	}
-	e.stamp(p.ID, p.Created)
+	e.stamp(p.ID, p.UUID, p.Created)
 	return e
 }
 
@@ -94,7 +98,7 @@ func (t *tree) group(g *Group) *entry {
 		e.add("gidNumber", number(g.Number))
 		e.add("memberUid", slices.Clone(g.Members)...)
 	}
-	e.stamp(g.ID, g.Created)
+	e.stamp(g.ID, g.UUID, g.Created)
 	return e
 }
 
@@ -108,21 +112,13 @@ func (t *tree) names(s section, names []string) []string {
 }
 
 // stamp adds what programs know an entry again by.
-func (e *entry) stamp(id string, created time.Time) {
+func (e *entry) stamp(id, uuid string, created time.Time) {
 	e.at.id = id
-	e.add("entryUUID", uuid(id))
+	e.add("entryUUID", firstOf(uuid, people.DerivedUUID(id)))
 	e.add("hasSubordinates", "FALSE")
 	if !created.IsZero() {
 		e.add("createTimestamp", created.UTC().Format("20060102150405Z"))
 	}
-}
-
-// uuid makes one out of an id (RFC 9562, version 8). Programs keep it for as long as they know somebody, so this may
-// never change.
-func uuid(id string) string {
-	h := sha256.Sum256([]byte(id))
-	h[6], h[8] = h[6]&0x0f|0x80, h[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", h[:4], h[4:6], h[6:8], h[8:10], h[10:16])
 }
 
 // branch is an entry that others stand below.

@@ -115,15 +115,23 @@ const (
 type tree struct {
 	base  string // as the settings have it
 	parts []rdn
+	// old is nil unless entries were imported. showsOld gives people and groups their DNs in it.
+	old      *oldTree
+	showsOld bool
 }
 
 // newTree makes the tree below a distinguished name. It returns false if that is none.
 func newTree(base string) (*tree, bool) {
 	parts, ok := parseDN(base)
-	return &tree{base, parts}, ok && len(parts) > 0
+	return &tree{base: base, parts: parts}, ok && len(parts) > 0
 }
 
 func (t *tree) dn(p place) string {
+	if t.showsOld {
+		if dn := t.old.dn(p); dn != "" {
+			return dn
+		}
+	}
 	switch p.section {
 	case atBase:
 		return t.base
@@ -142,8 +150,8 @@ func (t *tree) dn(p place) string {
 	}
 }
 
-// find tells which place a distinguished name means, with the name of a person or group in lower case.
-func (t *tree) find(name string) (place, error) {
+// findPresent tells which place a distinguished name means, with the name of a person or group in lower case.
+func (t *tree) findPresent(name string) (place, error) {
 	parts, ok := parseDN(name)
 	if !ok {
 		return place{}, refuse(InvalidDNSyntax, "%.200q is not a distinguished name such as %s.", name, t.base)

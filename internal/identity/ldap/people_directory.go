@@ -3,19 +3,25 @@ package ldap
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"net/netip"
 	"slices"
 	"sort"
+	"strings"
+	"sync"
 
 	"grange/internal/identity/people"
 )
 
 // peopleDirectory shows the people of the cluster to LDAP clients.
-type peopleDirectory struct{ people *people.People }
+type peopleDirectory struct {
+	people *people.People
+	cache  *importedDNsCache
+}
 
 // NewPeopleDirectory returns the Directory of the cluster's people.
-func NewPeopleDirectory(p *people.People) Directory { return peopleDirectory{p} }
+func NewPeopleDirectory(p *people.People) Directory { return peopleDirectory{p, new(importedDNsCache)} }
 
 // ldapError is an error of package people as that of package ldap.
 func ldapError(err error) error {
@@ -62,22 +68,71 @@ func (d peopleDirectory) reader(ctx context.Context, one *people.Program) (Reade
 		return Reader{}, ErrRefused
 	}
 	return Reader{
-		Name: p.Name, All: p.IsAdministrator() || slices.Contains(p.GroupNames, people.DirectoryReaders), Credential: one,
+		Name: p.ExternalName(), Credential: one,
+		All: p.IsAdministrator() || slices.Contains(p.GroupNames, people.DirectoryReaders),
 	}, nil
 }
 
-func toLDAPPerson(p *people.Listed) *Person {
-	return &Person{
-		Name: p.Name, ID: p.ID, DisplayName: p.Label(), Language: p.Language, Groups: p.GroupNames, Created: p.Created,
-		Unix: &Unix{User: p.Number, Group: p.Number, Home: "/home/" + p.Name, Shell: "/bin/bash"},
-		Mail: p.VerifiedEmails,
+func toLDAPPerson(all *people.Directory, p *people.Listed) *Person {
+	identity := p.ExternalIdentity()
+	out := &Person{
+		Name: identity.Name, ID: p.ID, UUID: identity.UUID, DisplayName: p.Label(), GivenName: identity.GivenName,
+		Surname: identity.Surname, Language: p.Language, Created: p.Created, Mail: p.VerifiedEmails,
+		Unix: &Unix{User: p.Number, Group: identity.GID, Home: identity.Home, Shell: identity.Shell},
 	}
+	for _, name := range p.GroupNames {
+		out.Groups = append(out.Groups, all.Group(name).ExternalName())
+	}
+	return out
 }
 
-func toLDAPGroup(g *people.Listing) *Group {
-	return &Group{
-		Name: g.Name, ID: g.ID, Description: g.Description, Members: g.MemberNames, Number: g.Number, Created: g.Created,
+func toLDAPGroup(all *people.Directory, g *people.Listing) *Group {
+	out := &Group{
+		Name: g.ExternalName(), ID: g.ID, UUID: g.UUID(), Description: g.Description, Number: g.Number, Created: g.Created,
 	}
+	for _, name := range g.MemberNames {
+		out.Members = append(out.Members, all.Person(name).ExternalName())
+	}
+	return out
+}
+
+// importedDNsCache has the imported DNs of one people.Directory.
+type importedDNsCache struct {
+	sync.Mutex
+	listed *people.Directory
+	names  *importedDNs
+}
+
+func (d peopleDirectory) listImportedDNs() (*importedDNs, error) {
+	all, err := d.people.RememberedDirectory()
+	if err != nil {
+		return nil, fmt.Errorf("list the DNs of imported entries: %w", err)
+	}
+	d.cache.Lock()
+	defer d.cache.Unlock()
+	if all != d.cache.listed {
+		d.cache.listed = all
+		d.cache.names = importedDNsIn(all)
+	}
+	return d.cache.names, nil
+}
+
+func importedDNsIn(all *people.Directory) *importedDNs {
+	names := &importedDNs{People: map[string]string{}, Groups: map[string]string{}}
+	names.Exists = func(name string, isPerson bool) bool {
+		return isPerson && all.Person(name) != nil || !isPerson && all.Group(name) != nil
+	}
+	for _, p := range all.People {
+		if dn := p.OldIdentity().DN; dn != "" {
+			names.People[strings.ToLower(p.ExternalName())] = dn
+		}
+	}
+	for _, g := range all.Groups {
+		if dn := g.OldIdentity().DN; dn != "" {
+			names.Groups[strings.ToLower(g.ExternalName())] = dn
+		}
+	}
+	return names
 }
 
 // Person implements Directory.
@@ -87,7 +142,7 @@ func (d peopleDirectory) Person(ctx context.Context, name string) (*Person, erro
 		return nil, err
 	}
 	if p := all.Person(name); p != nil {
-		return toLDAPPerson(p), nil
+		return toLDAPPerson(all, p), nil
 	}
 	return nil, ErrNotFound
 }
@@ -99,7 +154,7 @@ func (d peopleDirectory) PersonByMail(ctx context.Context, address string) (*Per
 		return nil, err
 	}
 	if p := all.PersonByMail(address); p != nil {
-		return toLDAPPerson(p), nil
+		return toLDAPPerson(all, p), nil
 	}
 	return nil, ErrNotFound
 }
@@ -111,7 +166,7 @@ func (d peopleDirectory) Group(ctx context.Context, name string) (*Group, error)
 		return nil, err
 	}
 	if g := all.Group(name); g != nil {
-		return toLDAPGroup(g), nil
+		return toLDAPGroup(all, g), nil
 	}
 	return nil, ErrNotFound
 }
@@ -126,7 +181,7 @@ func (d peopleDirectory) People(ctx context.Context, after string) iter.Seq2[*Pe
 		}
 		from := sort.Search(len(all.People), func(i int) bool { return all.People[i].ID > after })
 		for _, p := range all.People[from:] {
-			if !yield(toLDAPPerson(p), nil) {
+			if !yield(toLDAPPerson(all, p), nil) {
 				return
 			}
 		}
@@ -143,7 +198,7 @@ func (d peopleDirectory) Groups(ctx context.Context, after string) iter.Seq2[*Gr
 		}
 		from := sort.Search(len(all.Groups), func(i int) bool { return all.Groups[i].ID > after })
 		for _, g := range all.Groups[from:] {
-			if !yield(toLDAPGroup(g), nil) {
+			if !yield(toLDAPGroup(all, g), nil) {
 				return
 			}
 		}

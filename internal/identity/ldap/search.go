@@ -23,6 +23,8 @@ type search struct {
 	filter    filter
 	selection selection
 	page      *page // nil: all at once
+	// inOldContainer says that base is a container of an earlier directory, whose entries are anywhere in the tree.
+	inOldContainer bool
 }
 
 func (c *call) readSearch() (*search, error) {
@@ -88,8 +90,16 @@ func (c *call) search(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	at, err := c.conn.server.tree.find(s.base)
+	t, err := c.conn.currentTree()
 	if err != nil {
+		return err
+	}
+	at, err := t.find(s.base)
+	if t.old.hasContainer(s.base) && (err != nil || t.showsOld && at.section != atBase) {
+		t.showsOld = true
+		s.inOldContainer = true
+		at = place{section: atBase}
+	} else if err != nil {
 		return err
 	}
 	if e := c.conn.open(at); e != nil && (s.scope == scopeBase || at.section == atSchema) {
@@ -106,7 +116,10 @@ func (c *call) search(ctx context.Context) error {
 		ctx, cancel = context.WithTimeout(ctx, s.timeLimit)
 		defer cancel()
 	}
-	return c.sendFound(ctx, s, at)
+	if s.inOldContainer && s.scope == scopeBase {
+		return c.sendIfWanted(s, oldContainer(s.base))
+	}
+	return c.sendFound(ctx, s, c.conn.walk(t, at))
 }
 
 // open is the entry at a place that everybody may read; nil: it is none.
@@ -147,10 +160,12 @@ func (c *call) sendIfWanted(s *search, e *entry) error {
 }
 
 // sendFound goes through the tree.
-func (c *call) sendFound(ctx context.Context, s *search, at place) error {
-	w := c.conn.walk(at)
+func (c *call) sendFound(ctx context.Context, s *search, w *walk) error {
 	w.scope, w.filter = s.scope, &s.filter
-	if at.name != "" {
+	if s.inOldContainer {
+		w.scope = scopeAll
+	}
+	if w.base.name != "" {
 		if _, err := w.entry(ctx); err != nil {
 			return err
 		}
@@ -167,7 +182,7 @@ func (c *call) sendFound(ctx context.Context, s *search, at place) error {
 		switch {
 		case err != nil:
 			return err
-		case s.filter.match(e) != yes:
+		case s.filter.match(e) != yes, s.inOldContainer && (e.at.id == "" || !isWithin(e.dn, s.base, s.scope)):
 			continue
 		case s.sizeLimit > 0 && c.entries == s.sizeLimit:
 			return refuse(SizeLimitExceeded, "There are more entries than the size limit of %d.", s.sizeLimit)
@@ -184,8 +199,8 @@ func (c *call) sendFound(ctx context.Context, s *search, at place) error {
 }
 
 // walk begins at a place.
-func (c *conn) walk(at place) *walk {
-	return &walk{tree: c.server.tree, directory: c.server.o.Directory, reader: *c.reader, base: at}
+func (c *conn) walk(t *tree, at place) *walk {
+	return &walk{tree: t, directory: c.server.o.Directory, reader: *c.reader, base: at}
 }
 
 // entry is the one at which the walk begins. What the reader may not see is not there.
@@ -246,7 +261,11 @@ func (c *call) compare(ctx context.Context) error {
 	if assertion.err != nil {
 		return assertion.err
 	}
-	at, err := c.conn.server.tree.find(name)
+	t, err := c.conn.currentTree()
+	if err != nil {
+		return err
+	}
+	at, err := t.find(name)
 	if err != nil {
 		return err
 	}
@@ -255,7 +274,7 @@ func (c *call) compare(ctx context.Context) error {
 		if c.conn.reader == nil {
 			return refuse(InsufficientAccessRights, "Only somebody who has signed in may see this: bind first.")
 		}
-		if e, err = c.conn.walk(at).entry(ctx); err != nil {
+		if e, err = c.conn.walk(t, at).entry(ctx); err != nil {
 			return err
 		}
 	}

@@ -57,6 +57,7 @@ type Server struct {
 	*tcpserver.Server
 	o        Options
 	tree     *tree
+	oldTree  atomic.Pointer[oldTree] // the latest
 	budget   *admission.Budget
 	draining atomic.Bool
 	early    atomic.Int64 // requests under way that began before Drain

@@ -156,7 +156,8 @@ func (w *walk) names(ctx context.Context, kind kinds) (names []string, all bool,
 		return []string{strings.ToLower(w.reader.Name)}, false, nil
 	}
 	c := w.filter.narrow(kind)
-	if c.all || len(c.keys) > keysMax {
+	isByMembership := func(k key) bool { return k.by == byMembership } // an old DN need not hold the entry's name
+	if c.all || len(c.keys) > keysMax || w.tree.showsOld && slices.ContainsFunc(c.keys, isByMembership) {
 		return nil, true, nil
 	}
 	names, err = c.names(ctx, w.directory, kind)

@@ -33,7 +33,9 @@ func howSure(by []people.Method) (level string, methods []string) {
 func (s *Server) claims(ctx context.Context, p *people.Person, scopes []string) (map[string]any, error) {
 	claims := map[string]any{"sub": p.ID}
 	if slices.Contains(scopes, oidc.ScopeProfile) {
-		claims["name"], claims["preferred_username"] = p.Label(), p.Name
+		claims["name"] = p.Label()
+		claims["preferred_username"] = p.ExternalName()
+		claims["entry_uuid"] = p.UUID()
 		if p.Language != "" {
 			claims["locale"] = p.Language
 		}
@@ -64,7 +66,7 @@ func (s *Server) groups(ctx context.Context, p *people.Person) ([]string, error)
 	names := []string{}
 	for _, g := range all {
 		if p.Belongs(g.ID) {
-			names = append(names, g.Name)
+			names = append(names, g.ExternalName())
 		}
 	}
 	return names, err
@@ -131,7 +133,8 @@ func (c *call) introspect() error {
 		return err
 	}
 	answer := map[string]any{
-		"active": true, "iss": c.o.Issuer, "sub": p.ID, "username": p.Name, "client_id": g.Client, "aud": g.Client,
+		"active": true, "iss": c.o.Issuer, "sub": p.ID, "username": p.ExternalName(), "client_id": g.Client,
+		"aud":   g.Client,
 		"scope": strings.Join(g.Scopes, " "),
 	}
 	if t.Serial == 0 {

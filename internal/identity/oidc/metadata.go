@@ -45,7 +45,7 @@ func (c *call) metadata() error {
 		IntrospectionEndpointAuthMethodsSupported: all[:2],
 		ClaimsSupported: []string{
 			"sub", "iss", "aud", "exp", "iat", "auth_time", "nonce", "acr", "amr", "sid", "name", "preferred_username",
-			"locale", "email", "email_verified", "groups",
+			"locale", "email", "email_verified", "groups", "entry_uuid",
 		},
 		CodeChallengeMethodsSupported:     []oidc.CodeChallengeMethod{oidc.CodeChallengeMethodS256},
 		BackChannelLogoutSupported:        true,

@@ -86,6 +86,20 @@ func withoutApplicationPrefix(text string) string {
 	return text
 }
 
+// InLDAPForm gives a modular crypt string the scheme by which OpenLDAP knows it. Without one, a directory would take
+// the hash itself as the password. Other hashes stay as they are.
+func InLDAPForm(hash string) string {
+	scheme, rest := SplitScheme(hash)
+	if scheme != "" && !slices.Contains(cryptSchemes, scheme) {
+		return hash
+	}
+	rest = withoutApplicationPrefix(rest)
+	if strings.HasPrefix(rest, "$argon2") {
+		return "{ARGON2}" + rest
+	}
+	return "{CRYPT}" + rest
+}
+
 // LooksLikeHash reports whether a text is a password hash, even a damaged one or one that ParseHash does not support.
 func LooksLikeHash(text string) bool {
 	text = strings.TrimSpace(text)

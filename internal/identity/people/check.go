@@ -66,6 +66,9 @@ func checkName(name string) error {
 	return nil
 }
 
+// IsValidName reports whether a person or a group could have a name, if it is free.
+func IsValidName(name string) bool { return checkName(name) == nil }
+
 // checkTexts checks what is shown to people.
 func checkTexts(texts ...string) error {
 	for _, text := range texts {

@@ -60,6 +60,9 @@ func (s *People) Directory(ctx context.Context) (*Directory, error) {
 	return s.directoryAt(v)
 }
 
+// RememberedDirectory is everybody as this node knows them. It crosses no barrier, so no right may be decided on it.
+func (s *People) RememberedDirectory() (*Directory, error) { return s.directoryAt(s.o.Catalog.View()) }
+
 func (s *People) directoryAt(v catalog.View) (*Directory, error) {
 	changed, err := v.Setting(changedSetting)
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
@@ -129,6 +132,7 @@ func (d *Directory) connect() {
 		if g := d.read[name].group; g != nil {
 			one := &Listing{Group: g}
 			groups[g.ID], d.groups[g.Name] = one, one
+			d.groups[normalName(g.ExternalName())] = one
 			d.Groups = append(d.Groups, one)
 		}
 	}
@@ -146,13 +150,14 @@ func (d *Directory) connect() {
 		}
 		d.People = append(d.People, one)
 		d.people[p.Name] = one
+		d.people[normalName(p.ExternalName())] = one
 	}
 	slices.SortFunc(d.Groups, func(a, b *Listing) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 func mailKey(address string) string { return "mail:" + strings.ToLower(address) }
 
-// Person finds somebody by name; nil when there is nobody.
+// Person finds somebody by her name, or her imported one in lower case; nil when there is nobody.
 func (d *Directory) Person(name string) *Listed { return d.people[name] }
 
 // PersonByID finds somebody by id; nil when there is nobody.

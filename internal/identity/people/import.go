@@ -15,26 +15,30 @@ import (
 // ImportOptions hold for all people or groups of one call.
 type ImportOptions struct {
 	// DryRun finds out what would happen, and writes nothing. Groups that do not exist are taken to come later.
-	DryRun bool
+	DryRun bool `json:"dry_run,omitempty"`
 	// HighestNumber is the highest uidNumber or gidNumber of the source. Numbers that are assigned here lie above it.
-	HighestNumber uint32
+	HighestNumber uint32 `json:"highest_number,omitempty"`
 	// OldDirectory checks the passwords of those with BindToOldDirectory.
-	OldDirectory *ldapclient.Server
+	OldDirectory *ldapclient.Server `json:"old_directory,omitempty"`
 }
 
 // ImportResult is what became of one person or group.
 type ImportResult struct {
 	// Name is the name here; empty if the item is refused.
-	Name    string
-	Created bool
+	Name    string `json:"name"`
+	Created bool   `json:"created,omitempty"`
 	// Changed names the attributes that were taken from the source, if the item was here before.
-	Changed []string
+	Changed []string `json:"changed,omitempty"`
+	// ChangedHere names the attributes that differ from the source because somebody changed them here. They stay.
+	ChangedHere []string `json:"changed_here,omitempty"`
 	// Conflicts say what of the item was not taken over, and why.
-	Conflicts []string
+	Conflicts []string `json:"conflicts,omitempty"`
 	// Refused says why nothing of the item was taken over.
-	Refused string
+	Refused string `json:"refused,omitempty"`
+	// NameTaken says that the reason is somebody else who has its name.
+	NameTaken bool `json:"name_taken,omitempty"`
 	// NeedsLink says that the person has no way to log in, and was not mailed a link.
-	NeedsLink bool
+	NeedsLink bool `json:"needs_link,omitempty"`
 }
 
 func (r *ImportResult) conflict(format string, args ...any) {
@@ -45,9 +49,10 @@ func (r *ImportResult) conflict(format string, args ...any) {
 // over unless the value was changed here too.
 func (r *ImportResult) mergeText(attribute string, here, base *string, source string) {
 	switch {
-	case source == *base:
 	case *here == source:
 		*base = source
+	case source == *base:
+		r.ChangedHere = append(r.ChangedHere, attribute)
 	case *here == *base:
 		*here = source
 		*base = source
@@ -145,12 +150,13 @@ func (s *People) importItems(
 			for i := first; i < count && b.room() >= importItemCost+membershipCost; i++ {
 				result := results[i]
 				result.Conflicts = nil
+				result.ChangedHere = nil
 				var err error
 				if result.Refused == "" {
 					err = importOne(b, i, &result)
 				}
 				if _, refused := phrase.AsRefusal(err); refused {
-					results[i] = ImportResult{Refused: err.Error()}
+					results[i] = ImportResult{Refused: err.Error(), NameTaken: NameTaken.Matches(err) || NameUsed.Matches(err)}
 					reached, finished = nil, 0
 					return errDiscardBatch
 				}
@@ -177,13 +183,13 @@ func (s *People) importItems(
 	return results, nil
 }
 
-// findImported finds the record that an item of the source stands for; zero if it is new. That is the one with its UUID,
-// or else whoever has its name, provided that mayBe accepts that one.
+// findImported finds the record that an item of the source stands for; zero if it is new. That is the one with its
+// UUID, or else whoever has its name, provided that mayBe accepts that one.
 func (b *importBatch) findImported(identity OldIdentity, name string, mayBe func(owner) bool) (owner, error) {
 	if o, ok := b.byUUID[identity.UUID]; ok {
 		return o, nil
 	}
-	for _, candidate := range []string{name, identity.Name} {
+	for _, candidate := range []string{identity.Name, name} {
 		o, err := ownerOf(b.View, candidate)
 		if err == nil && mayBe(*o) {
 			return *o, nil
@@ -198,7 +204,8 @@ func (b *importBatch) findImported(identity OldIdentity, name string, mayBe func
 // mayBeSame reports whether an earlier import with the same name can be of the same entry: a source has no UUIDs, or
 // the last one had none.
 func (r *ImportRecord) mayBeSame(identity OldIdentity) bool {
-	return r != nil && (r.Identity.UUID == "" || identity.UUID == "")
+	return r != nil && (r.Identity.UUID == "" || identity.UUID == "") &&
+		(r.Identity.Name == "" || strings.EqualFold(r.Identity.Name, identity.Name))
 }
 
 // checkNewName refuses a name that an earlier item of this batch has taken.
@@ -234,7 +241,7 @@ func (b *importBatch) mergeIdentity(
 			merged.Name = ""
 		case claimed:
 			merged.Name = source.Name
-		default:
+		case isFirst:
 			r.conflict("the old name %q is somebody else's here: connected programs are told %q", source.Name, name)
 		}
 	}

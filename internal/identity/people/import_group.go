@@ -11,13 +11,13 @@ import (
 
 // ImportedGroup is a group as another directory has it. Its members come with ImportPeople.
 type ImportedGroup struct {
-	Name        string // here
-	Identity    OldIdentity
-	Number      uint32 // gidNumber; 0: none
-	Title       string
-	Description string
+	Name        string      `json:"name"` // here
+	Identity    OldIdentity `json:"identity"`
+	Number      uint32      `json:"number,omitempty"` // gidNumber; 0: none
+	Title       string      `json:"title,omitempty"`
+	Description string      `json:"description,omitempty"`
 	// Merge lets it be the group that has the name here, even one with rights such as the administrators.
-	Merge bool
+	Merge bool `json:"merge,omitempty"`
 }
 
 // ImportGroups makes the groups that are missing, and brings those of an earlier import up to date. It may be repeated.
@@ -72,6 +72,9 @@ func (b *importBatch) importGroup(in *ImportedGroup, r *ImportResult) error {
 	}
 	r.mergeText("title", &g.Title, &g.Import.Title, in.Title)
 	r.mergeText("description", &g.Description, &g.Import.Description, in.Description)
+	if in.Merge { // it has had its own from the start
+		r.ChangedHere = nil
+	}
 	if in.Number != g.Number && freeNumber(in.Number, "gidNumber", g.Name, b.gids, r) != 0 {
 		g.Number = in.Number
 		r.Changed = append(r.Changed, "gidNumber")

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -15,23 +14,23 @@ import (
 
 // ImportedPerson is a person as another directory has her.
 type ImportedPerson struct {
-	Name     string // here
-	Identity OldIdentity
-	Number   uint32 // uidNumber; 0: none
-	Title    string
-	Email    string
-	Language string
+	Name     string      `json:"name"` // here
+	Identity OldIdentity `json:"identity"`
+	Number   uint32      `json:"number,omitempty"` // uidNumber; 0: none
+	Title    string      `json:"title,omitempty"`
+	Email    string      `json:"email,omitempty"`
+	Language string      `json:"language,omitempty"`
 	// PasswordHash is what password.ParseHash reads; empty: she has none, or BindToOldDirectory.
-	PasswordHash string
+	PasswordHash string `json:"password_hash,omitempty"`
 	// BindToOldDirectory has ImportOptions.OldDirectory check her password, for Identity.DN.
-	BindToOldDirectory bool
+	BindToOldDirectory bool `json:"bind_to_old_directory,omitempty"`
 	// Groups are names here. Manages are those among them of which she becomes a manager when she joins.
-	Groups  []string
-	Manages []string
+	Groups  []string `json:"groups,omitempty"`
+	Manages []string `json:"manages,omitempty"`
 	// Locked people are suspended.
-	Locked bool
+	Locked bool `json:"locked,omitempty"`
 	// Merge lets her be the person who has the name here, and who keeps her password if she has logged in.
-	Merge bool
+	Merge bool `json:"merge,omitempty"`
 }
 
 // ImportPeople makes the people who are missing, and brings those of an earlier import up to date. It may be repeated.
@@ -72,6 +71,9 @@ func (b *importBatch) importPerson(in *ImportedPerson, r *ImportResult) error {
 		return err
 	}
 	mergeProfile(p, in, isFirst, r)
+	if in.Merge { // she has had her own from the start
+		r.ChangedHere = nil
+	}
 	if in.Number != p.Number && freeNumber(in.Number, "uidNumber", p.Name, b.uids, r) != 0 {
 		p.Number = in.Number
 		r.Changed = append(r.Changed, "uidNumber")
@@ -202,6 +204,9 @@ func (b *importBatch) saveOldDirectory(in *ImportedPerson) (string, error) {
 // mergeLock suspends or reinstates a person when that has changed in the source.
 func (b *importBatch) mergeLock(p *Person, in *ImportedPerson, r *ImportResult) error {
 	if in.Locked == p.Import.Locked {
+		if in.Locked != (p.State != Active) {
+			r.ChangedHere = append(r.ChangedHere, "locked")
+		}
 		return nil
 	}
 	state := Active
@@ -241,6 +246,9 @@ func (b *importBatch) mergeMemberships(p *Person, in *ImportedPerson, r *ImportR
 		}
 		wanted = append(wanted, g.ID)
 		if slices.Contains(p.Import.Groups, g.ID) {
+			if !p.Belongs(g.ID) {
+				r.ChangedHere = append(r.ChangedHere, "group "+name)
+			}
 			continue
 		}
 		if isFull() {
@@ -305,24 +313,4 @@ func (s *People) SendFirstLink(
 		return nil
 	})
 	return true, err
-}
-
-// PasswordHashes returns the password of each person who has one here, by her id, in a form that password.ParseHash
-// reads. Whoever has a hash can guess at the password, so the call is in the audit log.
-func (s *People) PasswordHashes(ctx context.Context, by Actor) (map[string]string, error) {
-	hashes := make(map[string]string)
-	err := s.change(ctx, by, func(e *edit) error {
-		clear(hashes)
-		e.note(audit.Entry{Action: audit.PasswordHashesExported})
-		return eachPerson(e.View, func(p *Person) error {
-			if hash := p.exportedHash(); hash != "" {
-				hashes[p.ID] = hash
-			}
-			return nil
-		})
-	})
-	if err != nil {
-		return nil, fmt.Errorf("export password hashes: %w", err)
-	}
-	return hashes, nil
 }

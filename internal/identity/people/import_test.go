@@ -45,7 +45,8 @@ func TestImportOfManyPeopleAndGroupsIsRepeatable(t *testing.T) {
 			}
 		}
 	}
-	if p := w.named("0 ZOÉ"); len(p.Groups) != 40 || p.Number != 70_100 || p.UUID() != "uuid-0" || p.PrimaryGID() != 100 {
+	p := w.named("0 ZOÉ")
+	if len(p.Groups) != 40 || p.Number != 70_100 || p.UUID() != "uuid-0" || p.OldIdentity().GID != 100 {
 		t.Errorf("by the old login name: %+v", p)
 	}
 	if p := w.named("person1"); p.State != people.Suspended {

@@ -66,8 +66,20 @@ func (p *Person) UUID() string { return cmp.Or(p.OldIdentity().UUID, DerivedUUID
 // UUID is the group's entryUUID.
 func (g *Group) UUID() string { return cmp.Or(g.OldIdentity().UUID, DerivedUUID(g.ID)) }
 
-// PrimaryGID is the person's gidNumber.
-func (p *Person) PrimaryGID() uint32 { return cmp.Or(p.OldIdentity().GID, p.Number) }
+// ExternalIdentity is all that LDAP clients know a person by. The DN is empty unless she was imported with one.
+func (p *Person) ExternalIdentity() OldIdentity {
+	identity := p.OldIdentity()
+	identity.Name = p.ExternalName()
+	identity.UUID = p.UUID()
+	identity.GID = cmp.Or(identity.GID, p.Number)
+	identity.Home = cmp.Or(identity.Home, "/home/"+p.Name)
+	identity.Shell = cmp.Or(identity.Shell, "/bin/bash")
+	if p.Import != nil && p.Import.Title != p.Title { // she goes by another name now
+		identity.GivenName = ""
+		identity.Surname = ""
+	}
+	return identity
+}
 
 // DerivedUUID makes a UUID out of an id (RFC 9562, version 8). Programs keep it for as long as they know somebody, so
 // this may never change.

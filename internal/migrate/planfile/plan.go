@@ -3,6 +3,7 @@ package planfile
 import (
 	"context"
 
+	"grange/internal/migrate/accounts"
 	"grange/internal/migrate/davsource"
 	"grange/internal/migrate/mailboxes"
 	"grange/internal/migrate/register"
@@ -12,7 +13,7 @@ import (
 type Plan struct {
 	Nodes []Node `toml:"nodes,omitempty"`
 
-	// 1. People []accounts.Config `toml:"people,omitempty"`
+	People []accounts.Config `toml:"people,omitempty"`
 
 	// 2. Buckets
 
@@ -26,7 +27,7 @@ type Plan struct {
 
 // addSources lists the sources in the order in which they run: people first, because the others refer to them.
 func (p *Plan) addSources(list *sourceList) {
-	// 1. addEntries(list, "people", p.People, accounts.New)
+	addEntries(list, "people", p.People, accounts.New)
 
 	// 2. buckets
 
@@ -40,7 +41,7 @@ func (p *Plan) addSources(list *sourceList) {
 
 // exportAreas exports each area, and fills the plan with the entries that read it back.
 func (p *Plan) exportAreas(ctx context.Context, e *exporter) {
-	// 1. p.People = exportArea(ctx, e, "people", accounts.Export)
+	p.People = exportArea(ctx, e, "people", accounts.Export)
 
 	// 2. buckets
 
