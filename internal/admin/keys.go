@@ -31,6 +31,8 @@ type Key struct {
 	Expires       *time.Time `json:"expires,omitempty"`
 	Disabled      bool       `json:"disabled"`
 	CreateBuckets bool       `json:"create_buckets"`
+	// Lapsed keys are refused because whoever made them lacks the rights for that now. Lists do not tell it.
+	Lapsed bool `json:"lapsed,omitempty"`
 	// Narrowed keys have rights on the buckets in Scope only; others have all rights on the buckets of their account.
 	Narrowed bool    `json:"narrowed"`
 	Scope    []Grant `json:"scope,omitempty"`

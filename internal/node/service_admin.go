@@ -51,7 +51,7 @@ func (n *node) openAdminAPI() {
 		Names: n.observer.Names.Current, DrainDisk: n.drainDisk, AskPrograms: n.askPrograms, ReloadRoutes: n.routes.Reload,
 		OwnHost: n.urls.OwnHost, Hostnames: n.urls.Hostnames(), History: n.history.Gather,
 		WorkersAt: n.remoteWorkers().WorkersAt, Mailboxes: n.mailboxes, MailSpool: n.spool, Calendars: n.calendars,
-		Files: n.files, Association: n.c.ConsoleName, LDAPBase: n.c.LDAPBase,
+		Contents: n.store, Files: n.files, Association: n.c.ConsoleName, LDAPBase: n.c.LDAPBase,
 		Certificates: func(ctx context.Context) ([]admin.Certificate, error) {
 			return status.Certificates(ctx, n.cert, n.certificates)
 		},

@@ -268,6 +268,66 @@ func (c *Client) RevokeKMSKey(ctx context.Context, key, account string) (admin.K
 	return fetch(ctx, c, admin.OpRevokeKMSKey, nil, key, account)
 }
 
+// AddBucketAlias calls POST /v1/buckets/{bucket}/aliases.
+// Give a bucket a further name, globally or for one access key.
+func (c *Client) AddBucketAlias(ctx context.Context, bucket string, in admin.BucketAlias) error {
+	return errorOf(call(ctx, c, admin.OpAddBucketAlias, in, nil, bucket))
+}
+
+// RemoveBucketAlias calls DELETE /v1/buckets/{bucket}/aliases/{alias}.
+// Remove a global alias of a bucket, or that of one access key.
+func (c *Client) RemoveBucketAlias(ctx context.Context, bucket, alias, key string) error {
+	return errorOf(fetch(ctx, c, admin.OpRemoveBucketAlias, url.Values{"key": {key}}, bucket, alias))
+}
+
+// BucketDetails calls GET /v1/import/buckets/{bucket}.
+// Get a bucket by any global name, with its aliases, rights, S3 configuration and site settings.
+func (c *Client) BucketDetails(ctx context.Context, bucket string) (admin.BucketDetails, error) {
+	return fetch(ctx, c, admin.OpBucketDetails, nil, bucket)
+}
+
+// ImportSitePassword calls PUT /v1/import/buckets/{bucket}/site-password.
+// Set a web site's password by its exported hash.
+func (c *Client) ImportSitePassword(ctx context.Context, bucket string, in admin.SitePasswordHash) error {
+	return errorOf(call(ctx, c, admin.OpImportSitePassword, in, nil, bucket))
+}
+
+// BucketObjects calls GET /v1/import/buckets/{bucket}/objects.
+// List a bucket's current objects by key.
+func (c *Client) BucketObjects(ctx context.Context, bucket, after string) (admin.ObjectPage, error) {
+	return fetch(ctx, c, admin.OpBucketObjects, url.Values{"after": {after}}, bucket)
+}
+
+// DeleteImportedObject calls DELETE /v1/import/buckets/{bucket}/object.
+// Delete an object, unless a client has written it since its import.
+func (c *Client) DeleteImportedObject(ctx context.Context, bucket, key string) error {
+	return errorOf(fetch(ctx, c, admin.OpDeleteImportedObject, url.Values{"key": {key}}, bucket))
+}
+
+// BucketPartitions calls GET /v1/import/buckets/{bucket}/partitions.
+// List a bucket's K2V partitions.
+func (c *Client) BucketPartitions(ctx context.Context, bucket, start string) (admin.PartitionPage, error) {
+	return fetch(ctx, c, admin.OpBucketPartitions, url.Values{"start": {start}}, bucket)
+}
+
+// BucketItems calls GET /v1/import/buckets/{bucket}/items.
+// Read the K2V items of a partition.
+func (c *Client) BucketItems(ctx context.Context, bucket, partition, start string) (admin.ItemPage, error) {
+	return fetch(ctx, c, admin.OpBucketItems, url.Values{"partition": {partition}, "start": {start}}, bucket)
+}
+
+// ImportItems calls POST /v1/import/buckets/{bucket}/items.
+// Write K2V items with their concurrent values.
+func (c *Client) ImportItems(ctx context.Context, bucket string, in admin.ItemWrites) (admin.ItemsWritten, error) {
+	return call(ctx, c, admin.OpImportItems, in, nil, bucket)
+}
+
+// DeleteImportLedger calls DELETE /v1/import/bucket-ledger.
+// Delete the record of which buckets, keys, objects and items were imported. No later run can catch up.
+func (c *Client) DeleteImportLedger(ctx context.Context) error {
+	return errorOf(fetch(ctx, c, admin.OpDeleteImportLedger, nil))
+}
+
 // CreateBucket calls POST /v1/buckets.
 // Create a bucket.
 func (c *Client) CreateBucket(ctx context.Context, in admin.NewBucket) (admin.Bucket, error) {

@@ -75,7 +75,7 @@ func toKey(v catalog.View, k catalog.AccessKey) (admin.Key, error) {
 	}
 	out := admin.Key{
 		ID: k.ID, Name: k.Name, Account: account, AccountID: k.Account.String(), User: k.User, Created: k.Created,
-		Disabled: k.Disabled, CreateBuckets: k.CreateBuckets, Narrowed: k.Narrowed,
+		Disabled: k.Disabled, CreateBuckets: k.CreateBuckets, Narrowed: k.Narrowed, Lapsed: k.IssuerLapsed,
 	}
 	if !k.Expires.IsZero() {
 		out.Expires = &k.Expires

@@ -23,6 +23,7 @@ import (
 	"grange/internal/files"
 	"grange/internal/lib/admission"
 	"grange/internal/lib/id"
+	"grange/internal/lib/lru"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/spool"
 	"grange/internal/lib/textfile"
@@ -50,6 +51,8 @@ type Catalog interface {
 	CreateAccount(ctx context.Context, name, description string) (catalog.Account, error)
 	UpdateAccount(ctx context.Context, a id.Account, u catalog.AccountUpdate) (catalog.Account, error)
 	DeleteAccount(ctx context.Context, a id.Account) error
+	AddAlias(ctx context.Context, b id.Bucket, a catalog.Alias) error
+	RemoveAlias(ctx context.Context, b id.Bucket, a catalog.Alias) error
 	SetLimits(ctx context.Context, b id.Bucket, l catalog.Limits) error
 	SetSetting(ctx context.Context, s catalog.SettingChange) (uint64, error)
 }
@@ -107,6 +110,8 @@ type Options struct {
 	Association, LDAPBase string
 	// Objects lists the files of sites.
 	Objects Objects
+	// Contents reads and writes the objects and items of buckets for imports and exports.
+	Contents *store.Store
 	// DNSNames are the names that should lead to nodes by the settings.
 	DNSNames func() []admin.DNSName
 	// DNSServices are the SRV records that follow from the settings. Default: none.
@@ -159,6 +164,8 @@ type Server struct {
 	log   *slog.Logger
 	token [sha256.Size]byte // its hash: comparing hashes tells nothing of the token's length
 	mux   *http.ServeMux
+	// auditedTransfers has the time of the last audit entry for each bucket that is imported or exported.
+	auditedTransfers lru.Cache[auditedTransfer, time.Time]
 }
 
 // New makes the API. It panics when the token is empty, because that would let everybody in.
@@ -167,6 +174,7 @@ func New(o Options) *Server {
 		panic("admin: empty token")
 	}
 	s := &Server{o: o, log: o.Logger, token: sha256.Sum256([]byte(o.Token)), mux: http.NewServeMux()}
+	s.auditedTransfers.MaxCost = maxAuditedTransfers
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"grange/internal/migrate/accounts"
+	"grange/internal/migrate/buckets"
 	"grange/internal/migrate/davsource"
 	"grange/internal/migrate/mailboxes"
 	"grange/internal/migrate/register"
@@ -15,7 +16,7 @@ type Plan struct {
 
 	People []accounts.Config `toml:"people,omitempty"`
 
-	// 2. Buckets
+	Buckets []buckets.Config `toml:"buckets,omitempty"`
 
 	Mail []mailboxes.Config `toml:"mail,omitempty"`
 
@@ -29,7 +30,7 @@ type Plan struct {
 func (p *Plan) addSources(list *sourceList) {
 	addEntries(list, "people", p.People, accounts.New)
 
-	// 2. buckets
+	addEntries(list, "buckets", p.Buckets, buckets.New)
 
 	addEntries(list, "mail", p.Mail, mailboxes.New)
 
@@ -43,7 +44,7 @@ func (p *Plan) addSources(list *sourceList) {
 func (p *Plan) exportAreas(ctx context.Context, e *exporter) {
 	p.People = exportArea(ctx, e, "people", accounts.Export)
 
-	// 2. buckets
+	p.Buckets = exportArea(ctx, e, "buckets", buckets.Export)
 
 	p.Mail = exportArea(ctx, e, "mail", mailboxes.Export)
 

@@ -19,7 +19,7 @@ import (
 )
 
 // releases is the partition of the items that note the releases of a site, each under its number.
-const releases = "site/releases"
+const releases = ReleasePartition
 
 // ReleasesShown is how many releases are told at most, the newest ones.
 const ReleasesShown = 1000
