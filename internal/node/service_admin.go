@@ -7,6 +7,7 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/admin/adminserver"
+	"grange/internal/admin/garageapi"
 	"grange/internal/cluster/catalog"
 	"grange/internal/netx/frontend"
 	"grange/internal/node/bootstrap"
@@ -60,6 +61,10 @@ func (n *node) openAdminAPI() {
 		Config: bootstrap.Replacer{
 			Service: n.settings, Dir: n.dir, ClusterID: n.cluster.ID, HasBlockDirs: len(n.c.BlockDirs) > 0,
 			Catalog: n.catalog, Cluster: n.clusterAdmin, People: n.people, RestartSelf: n.restart, Logger: n.log,
+		},
+		Garage: &garageapi.Options{
+			Catalog: n.catalog, Store: n.store, People: n.people, Sites: n.sites, SetSetting: n.bucketSettings().SetSetting,
+			Status: n.status, Ready: n.ready, ServesName: n.hasName, S3RootDomains: n.c.S3RootDomains, Region: n.c.Region,
 		},
 	}))))
 }

@@ -87,14 +87,20 @@ func invalid(format string, args ...any) error {
 	return &admin.Error{Code: admin.Invalid, Message: fmt.Sprintf(format, args...)}
 }
 
-// fail answers with err, and logs it when it is ours.
-func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
+// explain is what the client may see of err. It logs an error that is ours.
+func (s *Server) explain(r *http.Request, err error) *admin.Error {
 	e := fromDomain(err)
 	e.RequestID, e.Message = requestID(r.Context()), redact.Text(s.o.Names().In(e.Message))
 	if e.Code == admin.Internal {
 		s.log.LogAttrs(r.Context(), slog.LevelError, "admin request failed", slog.String("request_id", e.RequestID),
 			slog.String("method", r.Method), slog.String("path", r.URL.Path), slog.Any("error", err))
 	}
+	return e
+}
+
+// fail answers with err.
+func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
+	e := s.explain(r, err)
 	if e.Code == admin.Unauthorized {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="grange"`)
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"grange/internal/admin"
+	"grange/internal/admin/garageapi"
 	"grange/internal/association"
 	"grange/internal/calendar"
 	"grange/internal/cluster/catalog"
@@ -149,6 +150,8 @@ type Options struct {
 	Hostnames hostname.Registry
 	// Names are those of the nodes at present; nil: there are none.
 	Names func() admin.Names
+	// Garage are the parts of Garage's admin API; nil: it is not served.
+	Garage *garageapi.Options
 	// Metrics answers GET /metrics.
 	Metrics http.Handler
 	// MetricsOpen answers it without the token.
@@ -160,10 +163,11 @@ type Options struct {
 
 // Server is the admin API.
 type Server struct {
-	o     Options
-	log   *slog.Logger
-	token [sha256.Size]byte // its hash: comparing hashes tells nothing of the token's length
-	mux   *http.ServeMux
+	o      Options
+	log    *slog.Logger
+	token  [sha256.Size]byte // its hash: comparing hashes tells nothing of the token's length
+	mux    *http.ServeMux
+	garage *garageapi.API // nil: it is not served
 	// auditedTransfers has the time of the last audit entry for each bucket that is imported or exported.
 	auditedTransfers lru.Cache[auditedTransfer, time.Time]
 }
@@ -193,6 +197,9 @@ func New(o Options) *Server {
 	if s.o.OwnHost == nil {
 		s.o.OwnHost = func(string) bool { return false }
 	}
+	if o.Garage != nil {
+		s.garage = garageapi.New(*o.Garage, garageGate{s})
+	}
 	for _, rt := range s.routes() {
 		s.mux.Handle(rt.Pattern(), s.guard(rt))
 	}
@@ -214,6 +221,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	r = r.WithContext(context.WithValue(r.Context(), requestIDKey{}, rid))
 	defer s.recoverPanic(w, r)
+	if s.garage != nil && garageapi.Handles(r.URL.Path) {
+		s.garage.ServeHTTP(w, r)
+		return
+	}
 	if _, pattern := s.mux.Handler(r); pattern == "" {
 		s.unrouted(w, r)
 		return
@@ -294,15 +305,19 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request, answer any, err 
 		return
 	}
 	if r.Method != http.MethodGet {
-		s.log.LogAttrs(r.Context(), slog.LevelInfo, "admin changed something",
-			slog.String("request_id", requestID(r.Context())),
-			slog.String("method", r.Method), slog.String("path", r.URL.Path), slog.String("by", operator(r).Name))
+		s.logChange(r)
 	}
 	if answer == nil {
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
 	writeJSON(w, http.StatusOK, answer)
+}
+
+func (s *Server) logChange(r *http.Request) {
+	s.log.LogAttrs(r.Context(), slog.LevelInfo, "admin changed something",
+		slog.String("request_id", requestID(r.Context())),
+		slog.String("method", r.Method), slog.String("path", r.URL.Path), slog.String("by", operator(r).Name))
 }
 
 // allowed asks the one place of decisions.
