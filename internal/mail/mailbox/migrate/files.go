@@ -97,7 +97,7 @@ func skipBlankLines(r *bufio.Reader) {
 // importPlain imports a file that is neither compressed nor an archive, or reports why it does not.
 func (in *fileImport) importPlain(ctx context.Context, f File, r *bufio.Reader) error {
 	dir, name := path.Split(f.Path)
-	isMaildir := slices.Contains([]string{"cur", "new"}, path.Base(dir)) && !strings.HasPrefix(name, ".")
+	isMaildir := isMaildirMessage(f.Path, r)
 	if !isMaildir { // where a message may well begin with an empty header
 		skipPrefix(r, "\ufeff")
 		skipBlankLines(r)
@@ -126,6 +126,18 @@ func (in *fileImport) importPlain(ctx context.Context, f File, r *bufio.Reader) 
 	}
 	return nil
 }
+
+// isMaildirMessage goes by the directory, unless the file is an mbox that somebody keeps in a folder called "new". A
+// Maildir's file may begin with a From_ line too, but its name begins with a time.
+func isMaildirMessage(file string, r *bufio.Reader) bool {
+	dir, name := path.Split(file)
+	if !slices.Contains([]string{"cur", "new"}, path.Base(dir)) || strings.HasPrefix(name, ".") {
+		return false
+	}
+	return deliveryTime.MatchString(name) || !isMbox(r)
+}
+
+var deliveryTime = regexp.MustCompile(`^\d{9}`)
 
 // isBinary tells whether a file begins with neither a header field nor text.
 func isBinary(r *bufio.Reader) bool {

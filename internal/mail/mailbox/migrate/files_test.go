@@ -120,6 +120,7 @@ func TestAnMboxIsSplitOnlyAtRealFromLines(t *testing.T) {
 				"From \"a b\"@c Tue Jan 02 10:00:00 2018 -0500\nA: 4\n\nFrom \nA: 5\n",
 			[]string{"A: 1\n", "A: 2\n", "A: 3\n", "A: 4\n", "A: 5\n"},
 		},
+		"new/2019": {fromLine + "A: 1\n\n" + fromLine + "A: 2\n", []string{"A: 1\n", "A: 2\n"}},
 		"no dates": {
 			"From nobody\nA: 1\n\nFrom now on\nyes\n\nFrom nobody\nA: 2\n", []string{"A: 1\n\nFrom now on\nyes\n", "A: 2\n"},
 		},
