@@ -13,10 +13,9 @@ import (
 // openCertificates makes what has the certificates of sites and other programs. A node that does not speak TLS with
 // visitors orders none, and only tells how they are.
 func (n *node) openCertificates() error {
-	names := endpoints.CertificateNames{
-		Directory: n.urls, Routes: n.routes.Router, Zones: n.dns, Sites: n.sites, IsMailName: n.isMailName,
+	o := certificates.Options{
+		Catalog: n.catalog, Serves: n.certificateNames().Serves, Own: n.cert.Present, Now: n.clocks.Now,
 	}
-	o := certificates.Options{Catalog: n.catalog, Serves: names.Serves, Own: n.cert.Present, Now: n.clocks.Now}
 	if n.c.WebTLSListen == config.Off {
 		n.certificates = certificates.New(o)
 		return nil
@@ -46,4 +45,10 @@ func (n *node) openCertificates() error {
 	n.certificates = certificates.New(o)
 	n.run("certificates", n.certificates.Run)
 	return nil
+}
+
+func (n *node) certificateNames() endpoints.CertificateNames {
+	return endpoints.CertificateNames{
+		Directory: n.urls, Routes: n.routes.Router, Zones: n.dns, Sites: n.sites, IsMailName: n.isMailName,
+	}
 }

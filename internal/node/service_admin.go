@@ -64,7 +64,8 @@ func (n *node) openAdminAPI() {
 		},
 		Garage: &garageapi.Options{
 			Catalog: n.catalog, Store: n.store, People: n.people, Sites: n.sites, SetSetting: n.bucketSettings().SetSetting,
-			Status: n.status, Ready: n.ready, ServesName: n.hasName, S3RootDomains: n.c.S3RootDomains, Region: n.c.Region,
+			Status: n.status, Ready: n.ready, ServesName: n.certificateNames().Serves,
+			S3RootDomains: n.c.S3RootDomains, Region: n.c.Region,
 		},
 	}))))
 }
