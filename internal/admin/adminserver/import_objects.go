@@ -30,7 +30,8 @@ const (
 	objectPageSize = 1000
 	// maxObjectInfo bounds the line of JSON before an object's content, in bytes: 10,000 parts and all metadata fit.
 	maxObjectInfo = 512 << 10
-	// maxImportedMetadata bounds an object's headers, metadata and tags, in bytes. S3 allows 2 KB, but Garage has no limit.
+	// maxImportedMetadata bounds an object's headers, metadata and tags, in bytes. S3 allows 2 KB, but Garage has no
+	// limit.
 	maxImportedMetadata = 32 << 10
 	maxETagLength       = 128
 )

@@ -23,8 +23,8 @@ type cursor[T any] struct {
 // maxEmptyPages ends a listing that says again and again that there is more, and shows nothing.
 const maxEmptyPages = 1000
 
-// peek returns the next key without moving on; ok is false at the end. A listing out of order is an error, since a merge
-// would take its keys for deleted.
+// peek returns the next key without moving on; ok is false at the end. A listing out of order is an error, since a
+// merge would take its keys for deleted.
 func (c *cursor[T]) peek() (key string, ok bool, err error) {
 	if c == nil {
 		return "", false, nil

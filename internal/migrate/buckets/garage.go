@@ -19,8 +19,8 @@ import (
 	"grange/internal/netx/s3sign"
 )
 
-// garageSource is a Garage cluster. Its admin API tells the keys with their secrets, and each bucket is read with one of
-// its own keys: the token cannot read objects, and making a key would change the source.
+// garageSource is a Garage cluster. Its admin API tells the keys with their secrets, and each bucket is read with one
+// of its own keys: the token cannot read objects, and making a key would change the source.
 type garageSource struct {
 	config         Config
 	http           *http.Client

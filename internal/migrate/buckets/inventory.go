@@ -78,7 +78,8 @@ func (b *sourceBucket) names() []string {
 	return names
 }
 
-// narrow applies an entry's only and rename. With only, keys and accounts that have no part in those buckets stay behind.
+// narrow applies an entry's only and rename. With only, keys and accounts that have no part in those buckets stay
+// behind.
 func (in *inventory) narrow(config Config, report *migrate.Report) {
 	for _, name := range config.Only {
 		if !slices.ContainsFunc(in.Buckets, func(b *sourceBucket) bool { return slices.Contains(b.names(), name) }) {

@@ -204,8 +204,8 @@ func infoFromHeaders(listed admin.ObjectEntry, resp *http.Response) admin.Object
 	return info
 }
 
-// partSizes asks for the size of each part of a multipart object. It is nil for other objects, and where the source does
-// not tell: the object then keeps its ETag, but cannot be read by part number.
+// partSizes asks for the size of each part of a multipart object. It is nil for other objects, and where the source
+// does not tell: the object then keeps its ETag, but cannot be read by part number.
 func (b *s3Bucket) partSizes(ctx context.Context, path string, listed admin.ObjectEntry) (sizes []int64, err error) {
 	_, suffix, _ := strings.Cut(listed.ETag, "-")
 	count, _ := strconv.Atoi(suffix)
