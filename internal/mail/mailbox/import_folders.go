@@ -189,6 +189,9 @@ func (i *Importer) Link(ctx context.Context, source *SourceMailbox) (ImportState
 	if err := k.readLinks(ctx, h); err != nil {
 		return ImportState{}, err
 	}
+	if err := k.keepRangesApart(ctx, h); err != nil {
+		return ImportState{}, err
+	}
 	if err := i.copySubscriptions(ctx, h, k); err != nil {
 		return ImportState{}, fmt.Errorf("copy subscriptions: %w", err)
 	}
@@ -247,7 +250,7 @@ func (k *folderLinker) link(t *ledgerTx, n int) error {
 	neverImported := f.Imported == nil
 	shift := uint32(0)
 	if adopts {
-		reserved := (source.UIDNext + reservedUIDs) / pageUIDs * pageUIDs
+		reserved := source.reserved()
 		if f.UIDNext > 1 {
 			shift = reserved
 			t.shiftUIDs(f, shift)
@@ -263,6 +266,46 @@ func (k *folderLinker) link(t *ledgerTx, n int) error {
 		l.EarlierEnd = f.UIDNext
 	}
 	return k.takeRole(t.tx, f, source.Role)
+}
+
+// reserved is the importedUIDs.Reserved for a folder with usable UIDs.
+func (f *SourceFolder) reserved() uint32 { return (f.UIDNext + reservedUIDs) / pageUIDs * pageUIDs }
+
+// keepRangesApart deals with sources that have used up their UIDs. The range grows if no UID above it was given here.
+// Otherwise the folder gets a UIDVALIDITY of its own.
+func (k *folderLinker) keepRangesApart(ctx context.Context, h *handle) error {
+	x, err := h.current(ctx)
+	if err != nil {
+		return err
+	}
+	for n, id := range k.ids {
+		l, source := k.known[id], &k.source.Folders[n]
+		isOverrun := func(x *index) bool {
+			f := l.folderIn(x)
+			return f != nil && l.adoptedBy(f) && source.UIDNext > f.Imported.Reserved
+		}
+		if l == nil || !isOverrun(x) {
+			continue
+		}
+		err := h.do(ctx, func(t *tx) error {
+			if !isOverrun(t.before) {
+				return nil
+			}
+			t.touch(l.Folder)
+			f := t.editFolder(l.Folder)
+			if f.UIDNext <= f.Imported.Reserved && source.hasUsableUIDs() {
+				f.Imported = &importedUIDs{Link: l.ID, Reserved: source.reserved()}
+				return nil
+			}
+			f.Imported = nil
+			f.UIDValidity = t.newValidity()
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // shiftUIDs adds a multiple of pageUIDs to all UIDs of a folder that is being edited.

@@ -44,6 +44,9 @@ func (m *mailboxSync) apply(ctx context.Context) error {
 		d.link = m.state.Folders[at]
 		d.link.Records = records
 		m.tellFolder(d, before.Folders[at].ID == 0)
+		if before.Folders[at].Adopts && !d.link.Adopts {
+			m.run.Notice(m.report.item(d.source.Name), whyRenumbered(d.source))
+		}
 		if d.link.Unsubscribed != d.source.Unsubscribed {
 			m.report.omit(d.source.Name, sealedSubscription)
 		}

@@ -40,6 +40,22 @@ func TestSieveScriptsMoveUnlessTheMemberHasHerOwn(t *testing.T) {
 	wantLines(t, []string{s.Active, fmt.Sprint(s.Scripts)}, "main", "map[main:keep; stop; other:# hers]")
 }
 
+func TestScriptsFileIntoTheFoldersUnderTheirNewNames(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	ada := w.newcomer("ada")
+	w.config.Sieve = "{login}/sieve"
+	w.folder("ada/Maildir/.Work.&AMk-t&AOk-", 1000)
+	const script = `require ["fileinto", "imap4flags"]; # fileinto
+if header :is "subject" "Work.Été" { fileinto :flags "a" "%s" ; } else { FILEINTO "%s"; fileinto "No.Such"; }`
+	w.write("ada/.dovecot.sieve", fmt.Sprintf(script, "Work.Été", "INBOX.Work.Été"))
+	w.sync(migrate.Apply, "its fileinto commands get the names")
+	w.sync(migrate.Verify)
+	s, err := filter.ReadStored(t.Context(), w.Mailboxes, ada)
+	w.Must(err)
+	wantLines(t, []string{s.Scripts[s.Active]}, fmt.Sprintf(script, "Work/Été", "Work/Été"))
+}
+
 func (w *world) addresses() (lines []string) {
 	all, err := w.MTA.AllAddresses(w.t.Context(), "")
 	w.Must(err)

@@ -37,7 +37,8 @@ const (
 	maxSentScriptBytes = 384 << 10
 )
 
-func (r *sourceRun) syncScripts(ctx context.Context, a account) error {
+// syncScripts takes the folderSpellings of the account.
+func (r *sourceRun) syncScripts(ctx context.Context, a account, spellings map[string]string) error {
 	set, err := r.readScripts(ctx, a.login)
 	if err != nil {
 		return err
@@ -52,8 +53,11 @@ func (r *sourceRun) syncScripts(ctx context.Context, a account) error {
 		return fmt.Sprintf("%s: Sieve script %q", a.login, name)
 	}
 	sent := 0
+	renamed := make(map[string]bool)
 	for _, name := range slices.Sorted(maps.Keys(set.Scripts)) {
-		text := set.Scripts[name]
+		text := renameFolders(set.Scripts[name], spellings)
+		renamed[name] = text != set.Scripts[name]
+		set.Scripts[name] = text
 		if len(text) > filter.ScriptBytesMax || !utf8.ValidString(text) || sent+len(text) > maxSentScriptBytes {
 			r.run.Omit(item(name), fmt.Sprintf("a script is UTF-8 of at most %d bytes, and a mailbox has at most %d",
 				filter.ScriptBytesMax, filter.ScriptsMax))
@@ -73,6 +77,9 @@ func (r *sourceRun) syncScripts(ctx context.Context, a account) error {
 	}
 	for _, o := range outcomes {
 		r.tellScript(item(o.Name), o)
+		if renamed[o.Name] && (o.Action == filter.ScriptCreated || o.Action == filter.ScriptUpdated) {
+			r.run.Notice(item(o.Name), "its fileinto commands get the names that the folders have here")
+		}
 	}
 	return err
 }

@@ -106,11 +106,12 @@ func (r *sourceRun) noteOutcome(a account, err error) error {
 
 // syncAccount switches a mailbox only when its mail and its scripts are here, and then fetches what came in between.
 func (r *sourceRun) syncAccount(ctx context.Context, a account) error {
-	if err := r.syncMailbox(ctx, a, false); err != nil {
+	spellings, err := r.syncMailbox(ctx, a, false)
+	if err != nil {
 		return err
 	}
 	if r.Sieve != "" {
-		if err := r.syncScripts(ctx, a); err != nil {
+		if err := r.syncScripts(ctx, a, spellings); err != nil {
 			return fmt.Errorf("Sieve scripts: %w", err) //nolint:staticcheck // a proper name
 		}
 	}
@@ -121,11 +122,13 @@ func (r *sourceRun) syncAccount(ctx context.Context, a account) error {
 	if err != nil || !switched {
 		return err
 	}
-	return r.syncMailbox(ctx, a, true)
+	_, err = r.syncMailbox(ctx, a, true)
+	return err
 }
 
-// syncMailbox works on the folders and messages of an account. again is set for a second pass in the same run.
-func (r *sourceRun) syncMailbox(ctx context.Context, a account, again bool) error {
+// syncMailbox works on the folders and messages of an account. It gives their folderSpellings. again is set for a
+// second pass in the same run.
+func (r *sourceRun) syncMailbox(ctx context.Context, a account, again bool) (map[string]string, error) {
 	m := &mailboxSync{
 		run: r.run, account: a, deletions: r.Deletions, report: &mailboxReport{run: r.run, login: a.login, again: again},
 	}
@@ -136,8 +139,11 @@ func (r *sourceRun) syncMailbox(ctx context.Context, a account, again bool) erro
 		m.store, err = openMaildir(fillLogin(r.base.Path(r.Maildir), a.login), r.spool)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer m.store.close()
-	return m.sync(ctx)
+	if err := m.sync(ctx); err != nil {
+		return nil, err
+	}
+	return folderSpellings(m.listing.folders), nil
 }

@@ -27,6 +27,8 @@ type sourceFolder struct {
 	mailbox.SourceFolder
 	// location is the folder's name at an IMAP server, or its directory in a Maildir.
 	location string
+	// levels are those of its name at the source.
+	levels   []string
 	messages []sourceMessage
 }
 
@@ -106,6 +108,7 @@ func (l *listing) addFolder(f *sourceFolder, levels []string) error {
 		return fmt.Errorf("a mailbox has at most %d folders", mailbox.FoldersMax)
 	}
 	original := strings.Join(levels, mailbox.Separator)
+	f.levels = levels
 	levels = slices.Clone(levels)
 	for i, level := range levels {
 		levels[i] = strings.Map(func(r rune) rune {

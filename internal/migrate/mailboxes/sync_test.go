@@ -174,6 +174,23 @@ func TestANewUIDValidityAtTheSourceDoublesNothing(t *testing.T) {
 	wantLines(t, w.stored(ada), "INBOX 2000", "1 b", "2 a", "local+7 c")
 }
 
+func TestASourceThatOutgrowsItsUIDsNamesNoMessageOfOurs(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	ada := w.newcomer("ada")
+	w.folder("ada/Maildir", 1000, "1 a")
+	w.sync(migrate.Apply)
+	w.folder("ada/Maildir", 1000, "1 a", fmt.Sprint(localUID, " b"))
+	w.sync(migrate.Apply)
+	wantLines(t, w.stored(ada), "INBOX 1000", "1 a", "local+0 b")
+	w.Deliver(ada, mailAbout("here"))
+	w.folder("ada/Maildir", 1000, "1 a", fmt.Sprint(localUID, " b"), fmt.Sprint(2*localUID, " c"))
+	w.sync(migrate.Apply, "the folder has new ones")
+	if got := w.stored(ada); len(got) != 5 || got[0] == "INBOX 1000" {
+		t.Errorf("got %q, want four messages under another UIDVALIDITY", got)
+	}
+}
+
 func manyMessages(n int) (all []string) {
 	for uid := 1; uid <= n; uid++ {
 		all = append(all, fmt.Sprintf("%d m%d", uid, uid))
