@@ -78,6 +78,8 @@ func (n *node) address(service string) string { return net.JoinHostPort(n.host, 
 
 func (n *node) url(service string) string { return "http://" + n.address(service) }
 
+func (n *node) tokenFile() string { return filepath.Join(n.dataDir, "admin-token") }
+
 func (n *node) start(args ...string) {
 	n.t.Helper()
 	cmd := exec.CommandContext(context.Background(), *grangeProgram, append(n.args, args...)...)
