@@ -249,7 +249,7 @@ password_file = "%[1]s/master-password"
 ca_file = "%[1]s/certificate.pem"
 sieve = "sieve://%[2]s"
 aliases = "%[1]s/virtual"
-skip = ["root1"]
+skip = ["root1", "wiki"] # an administrator, and the directory's service account
 %[3]s
 `, m.dir, m.host, strings.Join(lines, "\n"))
 }
