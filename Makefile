@@ -1,6 +1,6 @@
 # Every target is one line of Go tooling; tools are pinned in tools/go.mod, away from the product's dependencies.
 .DEFAULT_GOAL := help
-.PHONY: help toolchain run cluster build quick test fresh-debian cluster-test geo geo-store internet soak-node
+.PHONY: help toolchain run cluster build quick test fresh-debian cluster-test migration-test geo geo-store internet soak-node
 .PHONY: release conform accept picture race fuzz sim sim-long soak lint generate verify-generate bench compare clean
 
 # scripts/install-go puts a Go there if the machine has none that is new enough.
@@ -70,6 +70,9 @@ sim-long: ## Run simulated clusters with one seed after the other, until one fai
 
 cluster-test: ## Break a cluster in three towns in every way, in full (needs root)
 	scripts/cluster-test.sh --full
+
+migration-test: ## Move 300 people in from slapd, Dovecot, Radicale and Garage, and out again (needs root)
+	scripts/migration-test.sh -v -run WholeAssociation -migration.full
 
 soak: ## Break a cluster in three towns for SOAK, and check that it stays linearizable (needs root)
 	scripts/cluster-test.sh --soak $(SOAK)
