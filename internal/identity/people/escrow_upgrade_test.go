@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index"
 	"grange/internal/cluster/replica"
 	"grange/internal/identity/password"
 	"grange/internal/lib/format"
@@ -25,9 +26,10 @@ func TestEscrowBeginsWhenTheUpgradeIsFinished(t *testing.T) {
 	}
 	groups := grouptest.New(disk)
 	groups.Add(id.SystemGroup, catalog.NewMachine(raftgroup.StateSpace(id.SystemGroup)))
+	groups.Add(id.FirstIndexGroup, index.NewMachine(raftgroup.StateSpace(id.FirstIndexGroup)))
 	client := catalog.NewClient(groups, disk, replica.Fence)
 	first := catalog.Node{ID: id.Node{1}, Zone: "here", Format: format.Current}
-	_, err := client.Init(ctx, catalog.InitOptions{First: first, Format: format.Four})
+	_, err := client.Init(ctx, catalog.InitOptions{First: first, IndexGroups: 1, Format: format.Four})
 	must(err)
 	s := New(Options{Catalog: client, Passwords: password.NewHasher(0), Now: time.Now})
 

@@ -36,7 +36,7 @@ func (w *world) makeRoom(box *mailbox.Mailbox) {
 // behindAHundred makes choir@example.org, and gives recipients that leave its members to the queue.
 func (w *world) behindAHundred(members ...*people.Person) []string {
 	crowd := w.Group("crowd")
-	for i := range 100 { // they have never logged in, and so cost little
+	for i := range 100 { // without passwords, which take time to hash
 		_, _, err := w.People.Create(w.t.Context(), operator,
 			people.NewPerson{Name: fmt.Sprint("new", i), Groups: []string{crowd.ID}})
 		w.Must(err)

@@ -10,10 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"grange/internal/cluster/catalog"
 	"grange/internal/identity/people"
 	"grange/internal/mail/mta"
 	"grange/internal/mail/mta/dsn"
 	"grange/internal/mail/mta/scan"
+	"grange/internal/store/db"
 )
 
 // insist sends as a real server does: again after greylisting.
@@ -40,10 +42,32 @@ func TestARetryIsNotDoubledAndASecondSendingIs(t *testing.T) {
 	w.sent(3)
 }
 
+func TestMailIsTakenBeforeTheFirstLogin(t *testing.T) {
+	w, ctx := newWorld(t), t.Context()
+	bob, _, err := w.People.Create(ctx, operator, people.NewPerson{Name: "bob"})
+	w.Must(err)
+	w.Address("bob@example.org", of(bob))
+	w.Must(w.fromFar("bob@example.org"))
+	last(w, w.Settle(), 0)
+
+	_, code, err := w.People.RecoveryLink(ctx, operator, bob.ID, nil)
+	w.Must(err)
+	_, _, err = w.People.AcceptRecovery(ctx, code, "", "analytical engine", forger, "test")
+	w.Must(err)
+	_, his := w.LogIn("bob")
+	w.has(last(w, w.Texts(his, "INBOX"), 1), letter("zoe@far.test"))
+}
+
 func TestWhoCannotTakeAMessageNowGetsItLater(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	bob, _, err := w.People.Create(ctx, operator, people.NewPerson{Name: "bob"})
 	w.Must(err)
+	bob.Key = nil // as before format 5
+	w.Must(w.People.Amend(ctx, operator, func(e *people.Amendment) error {
+		record, err := e.Setting(catalog.PeopleSettings + "person/" + bob.ID)
+		e.Set(catalog.PeopleSettings+"person/"+bob.ID, db.Encode(bob), record.Revision)
+		return err
+	}))
 	w.Address("bob@example.org", of(bob))
 	w.refused(w.MTA.CheckRecipient(ctx, nil, "zoe@far.test", "bob@example.org", 0), "450")
 	w.refused(w.fromFar("bob@example.org"), "450")

@@ -65,6 +65,9 @@ func (s *source) readTable(report *migrate.Report) (*directory, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the table: %w", err)
 	}
+	if len(t.Records) == 0 {
+		return nil, errors.New("the table has no people")
+	}
 	for _, guess := range t.Guesses() {
 		report.Notice(s.CSV, guess.String())
 	}

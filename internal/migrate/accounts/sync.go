@@ -64,7 +64,7 @@ func (s *source) read(ctx context.Context, report *migrate.Report) (*directory, 
 	d := s.interpret(entries, report)
 	hasPassword := func(a *account) bool { return !a.isReader && (a.PasswordHash != "" || a.passwordError != nil) }
 	switch {
-	case len(d.accounts) == 0 && s.MissingPasswords != byNone:
+	case len(entries) == 0, len(d.accounts) == 0 && s.MissingPasswords != byNone:
 		return nil, errors.New("the source has no people")
 	case s.MissingPasswords == "" && !slices.ContainsFunc(d.accounts, hasPassword):
 		return nil, errors.New("nobody has a userPassword: read with an account that may see them, " +
