@@ -79,7 +79,7 @@ func guessAmong(lists map[string]string) func(string) string {
 var RegisterSchema = &table.Schema{
 	Fields: []table.Field{
 		{
-			Name: "name", Unique: true, Fallbacks: "adherent,membre,member,nom payeur",
+			Name: "name", Unique: true, Fallbacks: "nom payeur",
 			Headings: "nom,last name,lastname,surname,family name,nom de famille,nom adherent,nom de l adherent,nachname," +
 				fullNameHeadings,
 		},

@@ -226,6 +226,7 @@ func TestSpreadsheetPutsNobodyOnTheRollUnseen(t *testing.T) {
 		"status,name\nmember,Lovelace, Ada":                 "line 2: it has more cells",
 		"Nom;Prénom\nRoy;Al\nLes Lilas;\nRoux;Jo":           `line 3: "Les Lilas" may be a heading`,
 		"name\nAl Roy\nMembres d'honneur\nJo Roux":          `line 4: it stands under "Membres d'honneur"`,
+		"Prénom;Statut\nZoé;Adhérent\nAl;Usager":            "--column COLUMN=name",
 		"name,status\nAl,membre bienfaiteur":                `line 2: "membre bienfaiteur" is not known`,
 		"name\nAl Roy\nMembres et anciens membres\nJo Roux": "line 4: it stands under",
 		"Our members\n\nname,since\nAda,next Tuesday":       `line 4: "next Tuesday" is no date`,

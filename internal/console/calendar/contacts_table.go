@@ -55,7 +55,7 @@ func previewContacts(c *request, s *shelf) error {
 			break
 		}
 		shown := previewedContact{Line: contact.Line, Name: vcard.Name(contact.Card)}
-		for _, name := range []string{"EMAIL", "TEL", "BDAY"} {
+		for _, name := range []string{"EMAIL", "TEL", "BDAY", "NOTE"} {
 			shown.Details = append(shown.Details, contact.Card.Values(name)...)
 		}
 		page.Shown = append(page.Shown, shown)
