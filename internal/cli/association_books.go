@@ -28,7 +28,7 @@ func (a *app) membersImportCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "import FILE", Short: "Add or update members and users from a table", Args: exactly("FILE"),
 		Long: `Add or update members and users from a CSV, xlsx or ods file, such as the one that
-"export" writes, or a list from HelloAsso or Paheko. Only "name" is required. Use
+"export" writes, or the list of another program. Only "name" is required. Use
 "-" to read standard input. Choices are remembered for files with the same header.
 
 Fields: reference, name, first_name, email, address, postal_code, city, country,
