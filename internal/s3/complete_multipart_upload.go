@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -64,6 +65,13 @@ func (p *completedPart) checksumText(a checksum.Algorithm) string {
 	}
 }
 
+// hasChecksums reports whether any part is named with a checksum.
+func (r *completeRequest) hasChecksums() bool {
+	return slices.ContainsFunc(r.Parts, func(p completedPart) bool {
+		return p != completedPart{PartNumber: p.PartNumber, ETag: p.ETag}
+	})
+}
+
 func completeMultipartUpload(c *call) error {
 	upload, err := c.uploadParam()
 	if err != nil {
@@ -82,7 +90,7 @@ func completeMultipartUpload(c *call) error {
 	if err != nil && !errors.Is(err, store.ErrNoUpload) { // the request that this one repeats may have completed it
 		return err
 	}
-	sum, err := c.uploadChecksum(&o.Stored.Upload)
+	sum, err := c.uploadChecksum(&o.Stored.Upload, request.hasChecksums())
 	if err != nil {
 		return err
 	}
@@ -137,8 +145,9 @@ type uploadChecksum struct {
 }
 
 // uploadChecksum is that of an upload, zero for one that is not in progress. An upload under a client's key (SSE-C)
-// is refused without that key.
-func (c *call) uploadChecksum(u *object.Upload) (sum uploadChecksum, err error) {
+// is refused with another key. It needs the key only where checksums of the content are involved: it was created with
+// an algorithm, as AWS documents, or the request names those of its parts.
+func (c *call) uploadChecksum(u *object.Upload, namesChecksums bool) (sum uploadChecksum, err error) {
 	if u.ID == (id.Upload{}) {
 		return uploadChecksum{}, nil
 	}
@@ -152,7 +161,8 @@ func (c *call) uploadChecksum(u *object.Upload) (sum uploadChecksum, err error) 
 	}
 	sum.unlocked = customer != nil
 	mode, _ := seal.Envelope(u.Meta.Envelope).Mode() // the store refuses an envelope that cannot be read
-	if customer == nil && mode != seal.ByCustomer {
+	needsKey := mode == seal.ByCustomer && (u.Meta.ChecksumAlgorithm != checksum.None || namesChecksums)
+	if customer == nil && !needsKey {
 		return sum, nil
 	}
 	return sum, partFailed(c.store.CheckUploadKey(u, c.opener(customer)))

@@ -368,7 +368,7 @@ func TestChecksumsUnderAClientsKeyTakeThatKey(t *testing.T) {
 	key, wrong := customerKey(sseCustomer, randomKey()), customerKey(sseCustomer, randomKey())
 	for name, c := range map[string]struct {
 		algorithm string
-		without   int // status of a listing without the key
+		without   int // status of a listing and a completion without the key
 	}{"named by the upload": {"CRC32", 400}, "by default": {"", 200}} {
 		t.Run(name, func(t *testing.T) {
 			header := maps.Clone(key)
@@ -396,10 +396,14 @@ func TestChecksumsUnderAClientsKeyTakeThatKey(t *testing.T) {
 			if got := w.do(query{method: "POST", path: path, body: complete, header: wrong}); got.status != 400 {
 				t.Errorf("completed with another key: %d %s", got.status, got.body)
 			}
-			if got := w.do(query{method: "POST", path: path, body: complete}); got.code() != "InvalidRequest" {
+			withChecksum := strings.Replace(complete, "</Part>", "<ChecksumCRC32>jNwWgw==</ChecksumCRC32></Part>", 1)
+			if got := w.do(query{method: "POST", path: path, body: withChecksum}); got.code() != "InvalidRequest" {
+				t.Errorf("completed with a checksum and without the key: %d %s", got.status, got.body)
+			}
+			if got := w.do(query{method: "POST", path: path, body: complete}); got.status != c.without ||
+				strings.Contains(got.body, "<Checksum") {
 				t.Errorf("completed without the key: %d %s", got.status, got.body)
 			}
-			w.must(query{method: "POST", path: path, body: complete, header: key})
 		})
 	}
 }
