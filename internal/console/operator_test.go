@@ -60,7 +60,10 @@ func newAdminAPI(parts *storetest.Parts, members *people.People) http.Handler {
 // operatorTexts are the keys that the pages for operators put together.
 func operatorTexts(t *testing.T, texts map[string]string) (keys []string) {
 	of := func(typeName string) []string { return constants(t, "../ops/health", typeName) }
-	settings := constants(t, "../admin", "Setting")
+	var settings []string // those that a bucket's page shows
+	for _, name := range admin.Settings {
+		settings = append(settings, string(name))
+	}
 	spans := constants(t, "../ops/timeseries", "Span")
 	for prefix, values := range map[string][]string{
 		"state": of("State"), "content": of("Content"), "service": of("Service"),

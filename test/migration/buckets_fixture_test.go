@@ -55,7 +55,7 @@ func (k s3Key) try(t testing.TB, endpoint, method, target, query, body string, h
 	values, err := url.ParseQuery(query)
 	must(t, err)
 	path, canonical := s3sign.Escape(target, true), s3sign.Query(values)
-	path = strings.Replace(path, "//rooted", "/%2Frooted", 1) // or else Garage drops the slash
+	path = strings.Replace(path, "%00", "%2F", 1) // see garagePath
 	req, err := http.NewRequestWithContext(t.Context(), method, endpoint+path+"?"+canonical, strings.NewReader(body))
 	must(t, err)
 	signer := s3sign.Signer{AccessKey: k.id, SecretKey: k.secret, Region: "garage"}
@@ -67,6 +67,9 @@ func (k s3Key) try(t testing.TB, endpoint, method, target, query, body string, h
 	return sendWithHeaders(t, req,
 		append(header, "Authorization", authorization, "X-Amz-Date", date, "X-Amz-Content-Sha256", sum)...)
 }
+
+// garagePath has try escape the slash that a key begins with, which Garage would drop.
+func garagePath(path string) string { return strings.Replace(path, "//rooted", "/\x00rooted", 1) }
 
 // do is try for a request that must succeed.
 func (k s3Key) do(t testing.TB, endpoint, method, target, query, body string, header ...string) s3Answer {
@@ -235,7 +238,7 @@ func (g *oldGarage) fillShared(t testing.TB) {
 	g.owner.do(t, s3, "PUT", "/shared", "cors", garageCORS)
 	g.owner.do(t, s3, "PUT", "/shared", "lifecycle", garageLifecycle)
 	for _, key := range awkwardKeys {
-		g.owner.do(t, s3, "PUT", "/shared/"+key, "", strings.TrimPrefix(key, "dir/"))
+		g.owner.do(t, s3, "PUT", garagePath("/shared/"+key), "", strings.TrimPrefix(key, "dir/"))
 	}
 	client := g.owner.client(t, s3)
 	_, err := client.Client.PutObject(t.Context(), "shared", "described", strings.NewReader("not gzip"), 8,
@@ -331,7 +334,8 @@ func (g *oldGarage) checkMoved(t *testing.T, n *node) {
 // checkSameAnswer sends one GET to Garage and to the node.
 func (g *oldGarage) checkSameAnswer(t *testing.T, n *node, path, query string) {
 	t.Helper()
-	want, got := g.reader.do(t, g.url("s3"), "GET", path, query, ""), g.reader.do(t, n.url("s3"), "GET", path, query, "")
+	want := g.reader.do(t, g.url("s3"), "GET", garagePath(path), query, "")
+	got := g.reader.do(t, n.url("s3"), "GET", path, query, "")
 	if got.body != want.body {
 		t.Errorf("%q: got %d bytes that differ from Garage's %d", path, len(got.body), len(want.body))
 	}

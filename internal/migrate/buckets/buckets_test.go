@@ -130,3 +130,18 @@ func TestEntriesThatMixKindsOrExposeCredentialsAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestDocumentsAreComparedByTheirElements(t *testing.T) {
+	const document = `<C><R><A>1</A><B>2</B></R><R><A>3</A></R></C>`
+	for other, want := range map[string]bool{
+		`<?xml version="1.0"?><C xmlns="s3"> <R><B>2</B><A>1</A><ID/></R> <R><A>3</A></R> </C>`: true,
+
+		`<C><R><A>3</A></R><R><A>1</A><B>2</B></R></C>`: false,
+		`<C><R><A>1</A></R><R><A>3</A><B>2</B></R></C>`: false,
+		``: false,
+	} {
+		if got := isSameValue(document, other); got != want {
+			t.Errorf("%s: got %t, want %t", other, got, want)
+		}
+	}
+}

@@ -3,6 +3,8 @@ package buckets
 import (
 	"cmp"
 	"context"
+	"encoding/xml"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -21,6 +23,38 @@ func yesIf(holds bool) string {
 		return yes
 	}
 	return ""
+}
+
+// isSameValue compares two values of a fact. Stores spell the same XML document differently.
+func isSameValue(want, have string) bool {
+	if want == have || want == noDocument && have == "" {
+		return true
+	}
+	var wanted, had xmlElement
+	return xml.Unmarshal([]byte(want), &wanted) == nil && xml.Unmarshal([]byte(have), &had) == nil &&
+		wanted.canonical() == had.canonical()
+}
+
+type xmlElement struct {
+	XMLName  xml.Name
+	Text     string       `xml:",chardata"`
+	Children []xmlElement `xml:",any"`
+}
+
+// canonical leaves out namespaces and empty elements. Only elements of the same name, such as rules, keep their order.
+func (e xmlElement) canonical() string {
+	content := e.Text
+	if len(e.Children) > 0 {
+		content = ""
+		byName := func(a, b xmlElement) int { return cmp.Compare(a.XMLName.Local, b.XMLName.Local) }
+		for _, child := range slices.SortedStableFunc(slices.Values(e.Children), byName) {
+			content += child.canonical()
+		}
+	}
+	if content == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s(%d:%s)", e.XMLName.Local, len(content), content)
 }
 
 // factMerge brings the facts of one account, user, key or bucket up to date.
@@ -84,7 +118,7 @@ func (s *syncer) dueFacts(m *factMerge) (due []string) {
 		last, known := m.record.Facts[name]
 		switch {
 		case m.skips != nil && m.skips(name), known && last == now:
-		case m.want[name] == m.have[name], m.want[name] == noDocument && m.have[name] == "":
+		case isSameValue(m.want[name], m.have[name]):
 			m.record.Facts[name] = now
 		case s.run.Mode == migrate.Verify:
 			s.run.Differ(m.item+": "+name, "it is not as at the source")
