@@ -146,6 +146,12 @@ func (s *garageAPIServer) put(key, bucket string) string {
 	return ""
 }
 
+// remove is the write for tests of refusals. It has no body: Garage closes the connection before it has read one.
+func (s *garageAPIServer) remove(key, bucket string) string {
+	err := s.s3(key).RemoveObject(s.t.Context(), bucket, "index.html", minio.RemoveObjectOptions{})
+	return minio.ToErrorResponse(err).Code
+}
+
 func (s *garageAPIServer) visit(host string) int {
 	r, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, "http://"+s.host+":3902/", nil)
 	must(s.t, err)
@@ -189,9 +195,6 @@ func TestGarageAdminAPIAnswersAsGarageDoes(t *testing.T) {
 		s.values["NONE"] = strings.Repeat("f", 64)
 		s.values["OLD_SECRET"] = strings.Repeat("5e", 32)
 	}
-	// The administrator has a bucket for her files, which Garage lacks.
-	p.garage.call(`HOME = POST /v2/CreateBucket {"globalAlias":"root1"}`)
-	p.grange.call(`HOME = GET /v2/GetBucketInfo?globalAlias=root1`)
 
 	p.compareKeys()
 	p.compareBuckets()
@@ -206,6 +209,7 @@ func TestGarageAdminAPIAnswersAsGarageDoes(t *testing.T) {
 		}
 	}
 	p.checkWhatOnlyGrangeDoes()
+	p.checkInternalBucketsAreHidden()
 	p.garage.token, p.grange.token = "wrong", "wrong"
 	p.compare(`
 		GET /v2/ListKeys
@@ -259,7 +263,7 @@ func (p garageAPIPair) compareBuckets() {
 		GET /v2/GetBucketInfo?id=$WWW&globalAlias=www
 		POST /v2/UpdateBucket?id=$WWW {"quotas":{"maxSize":1000000,"maxObjects":null}}
 		POST /v2/AllowBucketKey {"bucketId":"$WWW","accessKeyId":"$APP","permissions":{"read":true}}`)
-	p.observe("write with the right to read", "AccessDenied", func(s *garageAPIServer) any { return s.put("APP", "www") })
+	p.observe("write as a reader", "AccessDenied", func(s *garageAPIServer) any { return s.remove("APP", "www") })
 	p.compare(`
 		POST /v2/AllowBucketKey {"bucketId":"$WWW","accessKeyId":"$APP","permissions":{"write":true,"owner":true}}
 		POST /v2/DenyBucketKey {"bucketId":"$WWW","accessKeyId":"$APP","permissions":{"owner":true,"read":false}}
@@ -280,7 +284,7 @@ func (p garageAPIPair) compareBuckets() {
 		GET /v2/ListBuckets`)
 	p.observe("write", "", func(s *garageAPIServer) any { return s.put("APP", "www") })
 	p.observe("write by a local alias", "", func(s *garageAPIServer) any { return s.put("OLD", "mine") })
-	p.observe("another key's alias", "NoSuchBucket", func(s *garageAPIServer) any { return s.put("APP", "mine") })
+	p.observe("another key's alias", "NoSuchBucket", func(s *garageAPIServer) any { return s.remove("APP", "mine") })
 	p.observe("begin an upload", nil, func(s *garageAPIServer) any {
 		_, err := s.s3("APP").NewMultipartUpload(p.t.Context(), "www", "film", minio.PutObjectOptions{})
 		return err
@@ -366,7 +370,7 @@ func (p garageAPIPair) compareDeletions() {
 		POST /v2/DeleteKey?id=$APP
 		GET /v2/GetBucketInfo?id=$WWW
 		GET /v2/ListBuckets`)
-	p.observe("write with a deleted key", true, func(s *garageAPIServer) any { return s.put("APP", "www") != "" })
+	p.observe("write with a deleted key", true, func(s *garageAPIServer) any { return s.remove("APP", "www") != "" })
 }
 
 // checkWhatOnlyGrangeDoes has the deletions of Garage 1, which Garage 2 has dropped, and the documented differences.
@@ -383,11 +387,33 @@ func (p garageAPIPair) checkWhatOnlyGrangeDoes() {
 		{"GET /v1/key?id=$KEY1", 404, "NoSuchAccessKey"},
 		{"GET /v1/health", 200, "storageNodesOk:1"},
 		{"GET /v2/GetClusterStatus", 200, "garageVersion:v2.2.0"},
-		{"GET /v2/GetBucketInfo?globalAlias=_system", 404, "NoSuchBucket"},
-		{fmt.Sprintf("POST /v2/DeleteBucket?id=%064x", 1), 404, "NoSuchBucket"},
 	} {
 		if status, answer := p.grange.call(c.line); status != c.status || !strings.Contains(fmt.Sprint(answer), c.text) {
 			p.t.Errorf("%s: got %d %v, want %d and %q", c.line, status, answer, c.status, c.text)
 		}
+	}
+}
+
+func (p garageAPIPair) checkInternalBucketsAreHidden() {
+	_, list := p.grange.call("GET /v1/buckets")
+	internal := 0
+	for _, entry := range list.(map[string]any)["buckets"].([]any) {
+		bucket := entry.(map[string]any)
+		name := bucket["name"].(string)
+		if !strings.HasPrefix(name, "_") {
+			continue
+		}
+		internal++
+		for _, line := range []string{
+			"GET /v2/GetBucketInfo?globalAlias=" + name,
+			fmt.Sprintf("POST /v2/DeleteBucket?id=%064x", int64(bucket["id"].(float64))),
+		} {
+			if status, answer := p.grange.call(line); status != http.StatusNotFound {
+				p.t.Errorf("%s: got %d %v", line, status, answer)
+			}
+		}
+	}
+	if internal == 0 {
+		p.t.Errorf("the cluster has no internal bucket to try: %v", list)
 	}
 }

@@ -172,9 +172,10 @@ func nonZero[T comparable](v T) *T {
 	return &v
 }
 
-func optionalTime(t time.Time) *time.Time {
+// formatTime writes a time as Garage does: with three decimals, or with none. The zero time is null.
+func formatTime(t time.Time) *string {
 	if t.IsZero() {
 		return nil
 	}
-	return new(t.UTC())
+	return new(strings.Replace(t.UTC().Format("2006-01-02T15:04:05.000Z"), ".000Z", "Z", 1))
 }

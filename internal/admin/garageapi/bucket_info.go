@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/id"
@@ -16,9 +15,9 @@ import (
 
 // bucketFacts are shown both in the list of buckets and for one bucket.
 type bucketFacts struct {
-	ID            string    `json:"id"`
-	Created       time.Time `json:"created"`
-	GlobalAliases []string  `json:"globalAliases"`
+	ID            string   `json:"id"`
+	Created       *string  `json:"created"`
+	GlobalAliases []string `json:"globalAliases"`
 }
 
 type bucketListItem struct {
@@ -132,23 +131,14 @@ func (a *API) readBucket(ctx context.Context, hexID string) (*catalog.Bucket, er
 	return findByID(v, hexID)
 }
 
-// keysOfBucket lists the keys that have rights on a bucket or a local alias for it.
+// keysOfBucket lists the keys that have rights on a bucket. As in Garage 2.2, a local alias alone is not enough.
 func keysOfBucket(v catalog.View, b *catalog.Bucket) ([]keyOfBucket, error) {
 	keys, err := listAll(func(p catalog.Page) ([]catalog.AccessKey, string, error) { return v.AccountKeys(b.Account, p) })
 	if err != nil {
 		return nil, err
 	}
-	var others []string
 	for _, g := range b.Grants {
-		others = append(others, g.AccessKeyID)
-	}
-	for _, alias := range b.Aliases {
-		if alias.Key != "" {
-			others = append(others, alias.Key)
-		}
-	}
-	for _, keyID := range others {
-		k, err := v.AccessKey(keyID)
+		k, err := v.AccessKey(g.AccessKeyID)
 		if err == nil {
 			keys = append(keys, *k)
 		} else if !errors.Is(err, catalog.ErrNotFound) {
@@ -158,12 +148,12 @@ func keysOfBucket(v catalog.View, b *catalog.Bucket) ([]keyOfBucket, error) {
 	shown := []keyOfBucket{}
 	for _, k := range keys {
 		entry := keyOfBucket{k.ID, k.Name, rightsOf(&k, b), localAliases(b, k.ID)}
-		if entry.Permissions != (bucketRights{}) || len(entry.LocalAliases) > 0 {
+		if entry.Permissions != (bucketRights{}) {
 			shown = append(shown, entry)
 		}
 	}
 	slices.SortFunc(shown, func(x, y keyOfBucket) int { return strings.Compare(x.AccessKeyID, y.AccessKeyID) })
-	return slices.CompactFunc(shown, func(x, y keyOfBucket) bool { return x.AccessKeyID == y.AccessKeyID }), nil
+	return shown, nil
 }
 
 // describeBucket shows a bucket as it is after all acknowledged changes.
@@ -184,7 +174,7 @@ func (a *API) describeBucket(ctx context.Context, number id.Bucket) (any, error)
 		return nil, fmt.Errorf("count the objects of %s: %w", b.Name, err)
 	}
 	info := bucketInfo{
-		bucketFacts: bucketFacts{b.HexID(), b.Created.UTC(), globalAliases(b)},
+		bucketFacts: bucketFacts{b.HexID(), formatTime(b.Created), globalAliases(b)},
 		Objects:     stats.Objects, Bytes: stats.Bytes,
 		UnfinishedUploads: stats.Uploads, MultipartUploads: stats.Uploads, MultipartBytes: stats.UploadBytes,
 		Quotas: bucketQuotas{MaxSize: nonZero(b.Limits.Bytes), MaxObjects: nonZero(b.Limits.Objects)},
@@ -210,7 +200,7 @@ func (a *API) listBuckets(r *http.Request) (any, error) {
 		if isInternal(&b) {
 			continue
 		}
-		item := bucketListItem{bucketFacts{b.HexID(), b.Created.UTC(), globalAliases(&b)}, []localAlias{}}
+		item := bucketListItem{bucketFacts{b.HexID(), formatTime(b.Created), globalAliases(&b)}, []localAlias{}}
 		for _, alias := range b.Aliases {
 			if alias.Key != "" {
 				item.LocalAliases = append(item.LocalAliases, localAlias{alias.Key, alias.Name})

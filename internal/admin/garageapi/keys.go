@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"regexp"
 	"slices"
@@ -15,22 +14,21 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
-	"grange/internal/lib/id"
 	"grange/internal/store/access"
 )
 
 // keyFacts are shown both in the list of keys and for one key.
 type keyFacts struct {
-	Name       string     `json:"name"`
-	Created    *time.Time `json:"created"`
-	Expiration *time.Time `json:"expiration"`
-	Expired    bool       `json:"expired"`
+	Name       string  `json:"name"`
+	Created    *string `json:"created"`
+	Expiration *string `json:"expiration"`
+	Expired    bool    `json:"expired"`
 }
 
 // factsOf shows a disabled key as expired, which is Garage's only state of a key that opens nothing.
 func factsOf(k *catalog.AccessKey) keyFacts {
 	return keyFacts{
-		Name: k.Name, Created: optionalTime(k.Created), Expiration: optionalTime(k.Expires),
+		Name: k.Name, Created: formatTime(k.Created), Expiration: formatTime(k.Expires),
 		Expired: k.Disabled || !k.Expires.IsZero() && !time.Now().Before(k.Expires),
 	}
 }
@@ -78,7 +76,7 @@ func (a *API) readKey(ctx context.Context, keyID string) (*catalog.AccessKey, er
 	return findKey(v, keyID)
 }
 
-// bucketsOfKey lists the buckets on which a key has rights or a local alias.
+// bucketsOfKey lists the buckets on which a key has rights.
 func bucketsOfKey(v catalog.View, k *catalog.AccessKey) ([]bucketOfKey, error) {
 	buckets, err := v.KeyBuckets(k.ID)
 	if err != nil {
@@ -91,16 +89,8 @@ func bucketsOfKey(v catalog.View, k *catalog.AccessKey) ([]bucketOfKey, error) {
 		}
 		buckets = append(buckets, own...)
 	}
-	aliased, err := v.KeyAliases(k.ID)
-	if err != nil {
-		return nil, err
-	}
-	numbers := slices.Collect(maps.Values(aliased))
 	for _, g := range k.Scope {
-		numbers = append(numbers, g.Bucket)
-	}
-	for _, number := range numbers {
-		b, err := v.Bucket(number)
+		b, err := v.Bucket(g.Bucket)
 		if err == nil {
 			buckets = append(buckets, *b)
 		} else if !errors.Is(err, catalog.ErrNotFound) {
@@ -108,12 +98,10 @@ func bucketsOfKey(v catalog.View, k *catalog.AccessKey) ([]bucketOfKey, error) {
 		}
 	}
 	shown := []bucketOfKey{}
-	isShown := make(map[id.Bucket]bool)
 	for _, b := range buckets {
-		if !isShown[b.ID] && !isInternal(&b) {
+		if !isInternal(&b) {
 			shown = append(shown, bucketOfKey{b.HexID(), globalAliases(&b), localAliases(&b, k.ID), rightsOf(k, &b)})
 		}
-		isShown[b.ID] = true
 	}
 	slices.SortFunc(shown, func(x, y bucketOfKey) int { return strings.Compare(x.ID, y.ID) })
 	return shown, nil
@@ -182,13 +170,10 @@ func (a *API) searchKey(ctx context.Context, pattern string) (keyID string, _ er
 	keys = slices.DeleteFunc(keys, func(k catalog.AccessKey) bool {
 		return !strings.HasPrefix(strings.ToLower(k.ID), strings.ToLower(pattern)) && !strings.EqualFold(k.Name, pattern)
 	})
-	switch len(keys) {
-	case 0:
-		return "", noSuchKey(pattern)
-	case 1:
-		return keys[0].ID, nil
+	if len(keys) != 1 {
+		return "", badRequest("%d matching keys", len(keys))
 	}
-	return "", badRequest("%d matching keys", len(keys))
+	return keys[0].ID, nil
 }
 
 // keyChange is the body of CreateKey and UpdateKey.
