@@ -43,6 +43,9 @@ func (r *sourceRun) syncAliases(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if len(s.table.entries) == 0 {
+		r.run.Notice(r.Aliases, "the file has no aliases")
+	}
 	if err := s.readCluster(ctx); err != nil {
 		return fmt.Errorf("list the addresses: %w", err)
 	}
