@@ -63,7 +63,7 @@ var (
 	OpImportItems = declare[ItemWrites, ItemsWritten](bucketSection, Endpoint{
 		Name: "ImportItems", Method: "POST", Path: "/v1/import/buckets/{bucket}/items",
 		Summary:    "Write K2V items with their concurrent values.",
-		Permission: access.AdminManageBuckets,
+		Permission: access.AdminManageBuckets, NoTimeout: true,
 	})
 	OpDeleteImportLedger = declare[NoBody, NoBody](bucketSection, Endpoint{
 		Name: "DeleteImportLedger", Method: "DELETE", Path: "/v1/import/bucket-ledger",

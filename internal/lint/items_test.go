@@ -22,6 +22,11 @@ var rawItemCalls = map[string]string{
 	"mail/mailbox WatchItems":   "IDLE and push wait on the change feed",
 	"mail/mta/queue WatchItems": "the schedule in memory follows the queue's change feed",
 	"mail/mta/queue LookAgain":  "the schedule in memory follows the queue's change feed",
+
+	"admin/adminserver ItemPartitions": "migrations and exports copy the K2V items of clients' buckets",
+	"admin/adminserver Items":          "migrations and exports copy the K2V items of clients' buckets",
+	"admin/adminserver Item":           "migrations and exports copy the K2V items of clients' buckets",
+	"admin/adminserver ChangeItems":    "migrations and exports copy the K2V items of clients' buckets",
 }
 
 func TestServicesReachItemsThroughDB(t *testing.T) {

@@ -75,7 +75,7 @@ var house = []tier{
 	{
 		name: "ground", packages: "lib lint netx/certfile store/accesslog store/lifecycle netx/cors netx/s3sign netx/route " +
 			"netx/dnscheck netx/portmap netx/proxyprotocol web/website web/proxy ops/timeseries identity/password " +
-			"mail/message mail/imapwire calendar/contentline calendar/ical calendar/vcard",
+			"identity/ldapclient mail/message mail/imapwire calendar/contentline calendar/ical calendar/vcard",
 	},
 }
 

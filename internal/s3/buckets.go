@@ -108,8 +108,8 @@ func (c *call) permitRecreate(refusal error) error {
 }
 
 // answerRecreate answers a CreateBucket for a bucket of the caller's account, and changes nothing. It succeeds in
-// us-east-1 as on AWS, and for a bucket from Garage as it did there. AWS would also make the bucket private, so one with
-// an access control list is refused.
+// us-east-1 as on AWS, and for a bucket from Garage as it did there. AWS would also make the bucket private, so one
+// with an access control list is refused.
 func (c *call) answerRecreate(constraint string) error {
 	b, err := c.resolveBucket(c.bucketName)
 	if err != nil {

@@ -108,8 +108,8 @@ func preflight(c *call) error {
 	return c.empty(http.StatusOK)
 }
 
-// presignedKeyID is the access key that a presigned URL names, unverified. It lets a preflight, which nobody signs, find
-// the CORS rules of a bucket that the URL calls by a local alias.
+// presignedKeyID is the access key that a presigned URL names, unverified. It lets a preflight, which nobody signs,
+// find the CORS rules of a bucket that the URL calls by a local alias.
 func presignedKeyID(r *http.Request) string {
 	keyID, _, _ := strings.Cut(r.URL.Query().Get("X-Amz-Credential"), "/")
 	return keyID

@@ -39,10 +39,11 @@ func (c *call) permit() error {
 	}
 	c.readForPolicy()
 	err := c.permitAll(action, c.route.also)
+	readsObject := action == access.GetObject || action == access.GetObjectAttributes
 	switch {
 	case c.route.makesBucket:
 		return c.permitRecreate(err)
-	case (action == access.GetObject || action == access.GetObjectAttributes) && c.mayLearnMissing(c.bucket, c.object, err):
+	case readsObject && c.mayLearnMissing(c.bucket, c.object, err):
 		// The answer is given here: the handler would serve an object that was written in between.
 		o, lookup := c.store.Head(c.ctx, c.bucket, c.object, nil)
 		defer o.Close()

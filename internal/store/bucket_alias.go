@@ -48,8 +48,9 @@ type BucketName struct {
 	Bucket *catalog.Bucket
 }
 
-// BucketNamesOf is BucketsOf with an entry for each global name of those buckets, and for each local alias of the access
-// key. A placeholder name is left out where the key has a local alias. next is the after of the next page, or empty.
+// BucketNamesOf is BucketsOf with an entry for each global name of those buckets, and for each local alias of the
+// access key. A placeholder name is left out where the key has a local alias. next is the after of the next page, or
+// empty.
 func (s *Store) BucketNamesOf(
 	ctx context.Context, who *access.Principal, prefix, after string, limit int,
 ) (page []BucketName, next string, err error) {

@@ -235,8 +235,8 @@ func (t *tx) deleteKey(c *catalogpb.DeleteKey) (*catalogpb.Result, error) {
 	return done()
 }
 
-// dropKeyFromBuckets deletes the grants to a key and its local aliases. Each bucket is stored once, since a command does
-// not read its own writes.
+// dropKeyFromBuckets deletes the grants to a key and its local aliases. Each bucket is stored once, since a command
+// does not read its own writes.
 func (t *tx) dropKeyFromBuckets(keyID string) error {
 	granted, err := t.names(t.keyGrantPrefix(keyID), GrantsMax)
 	if err != nil {

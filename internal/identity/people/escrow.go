@@ -103,7 +103,9 @@ type keyUse struct {
 // escrow, or else is opened by the association's recovery key if that is given and she has consented. Otherwise the
 // error is ErrKeyClosed. The use is in the audit log before the key is returned. The caller checks that the actor is
 // an operator.
-func (s *People) OpenPrivateKey(ctx context.Context, by Actor, personID string, associationKey []byte) (*Program, error) {
+func (s *People) OpenPrivateKey(
+	ctx context.Context, by Actor, personID string, associationKey []byte,
+) (*Program, error) {
 	p, err := s.Person(ctx, personID)
 	if err != nil {
 		return nil, err

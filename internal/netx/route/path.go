@@ -25,7 +25,11 @@ var plainSegment = regexp.MustCompile(`^\.*[A-Za-z0-9_~@-][A-Za-z0-9._~@-]*$`)
 // ErrInvalid.
 func ParseName(text string) (host, path string, err error) {
 	hostText, path, _ := strings.Cut(strings.TrimSpace(text), "/")
-	if host, err = ParseHost(hostText); err != nil {
+	if strings.Contains(text, "://") {
+		hostText = text // which ParseHost refuses, and quotes whole
+	}
+	host, err = ParseHost(hostText)
+	if err != nil {
 		return "", "", err
 	}
 	path = strings.TrimSuffix(strings.TrimSuffix("/"+path, "/*"), "/")

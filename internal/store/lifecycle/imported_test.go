@@ -8,7 +8,9 @@ import (
 )
 
 func TestVersionIsNoncurrentFromTheImportOfItsSuccessor(t *testing.T) {
-	rules := &lifecycle.Configuration{Rules: []lifecycle.Rule{{Enabled: true, Noncurrent: &lifecycle.Noncurrent{Days: 30}}}}
+	rules := &lifecycle.Configuration{
+		Rules: []lifecycle.Rule{{Enabled: true, Noncurrent: &lifecycle.Noncurrent{Days: 30}}},
+	}
 	imported := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	for days, want := range map[int]int{1: 0, 40: 1} {
 		judge := lifecycle.NewJudge(rules, lifecycle.Calendar{}, imported.AddDate(0, 0, days))
