@@ -5,8 +5,8 @@
 //
 // A [Source] is one entry of the plan file, such as a directory or an IMAP server. Its one method lists both sides and
 // works on the difference, in one of three modes: Preview reports what would be done, Apply does it, and Verify
-// compares contents too. There is no state besides the two sides, so a repeated run resumes and catches up. A source
-// must keep these rules:
+// compares contents too. The client keeps no state. The cluster records what was copied, beside the data, so that a
+// repeated run resumes, catches up, and tells changes at the source from members' own. A source must keep these rules:
 //
 //   - Every write is idempotent, because [Target.Do] repeats it when a node fails.
 //   - Nothing in the cluster is overwritten or deleted unless an earlier run made it and nobody has changed it since.

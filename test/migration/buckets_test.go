@@ -67,6 +67,18 @@ func TestGarageMovesInAndOutAgain(t *testing.T) {
 	second.grange("migrate", "verify", plan)
 }
 
+func TestMemberCalledGarageDoesNotGetTheBuckets(t *testing.T) {
+	t.Parallel()
+	g := startEmptyGarage(t)
+	g.addBucket(t, "ledgers", g.addKey(t, "owner"), "read", "write", "owner")
+	n := startNode(t)
+	n.grange("person", "create", "garage")
+	n.incomplete([]string{"migrate", "run", writePlan(t, g.planEntry())}, "a person or a group has that name")
+	if buckets := n.grange("bucket", "list"); strings.Contains(buckets, "ledgers") {
+		t.Errorf("the bucket was created:\n%s", buckets)
+	}
+}
+
 func TestGarageRunsCatchUpAndKeepWhatWasDoneHere(t *testing.T) {
 	t.Parallel()
 	g := startOldGarage(t, makeMembers(1))

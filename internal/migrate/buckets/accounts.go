@@ -70,6 +70,9 @@ func (s *syncer) syncAccount(ctx context.Context, a *sourceAccount) error {
 	if person, ok := s.run.ExpectedPerson(a.Name); ok && a.Member && person != a.Name {
 		return conflict("the person that it belongs to did not get that name here")
 	}
+	if err := s.checkDefaultAccount(ctx, a); err != nil {
+		return err
+	}
 	m := &factMerge{
 		item: "account " + a.Name, table: accountRecords, id: a.Name, record: s.records[accountRecords][a.Name],
 		want: accountFacts(a.Account),
@@ -105,6 +108,23 @@ func (s *syncer) syncAccount(ctx context.Context, a *sourceAccount) error {
 		_, err := c.CreateAccount(ctx, admin.NewAccount{Name: a.Name, Description: a.Description})
 		return err
 	})
+}
+
+// checkDefaultAccount keeps a member who happens to have the default name from owning every bucket and key.
+func (s *syncer) checkDefaultAccount(ctx context.Context, a *sourceAccount) error {
+	if !a.isDefault {
+		return nil
+	}
+	isMember, err := migrate.Call(ctx, s.run.Target, func(c *adminclient.Client) (map[string]bool, error) {
+		return readMemberNames(ctx, c)
+	})
+	if err != nil {
+		return err
+	}
+	if person, _ := s.run.ExpectedPerson(a.Name); isMember[a.Name] || person == a.Name {
+		return conflict("a person or a group has that name: set account in the plan")
+	}
+	return nil
 }
 
 // createAndMerge makes a thing if it is missing, merges its facts and counts it.

@@ -57,7 +57,6 @@ type garageBucket struct {
 }
 
 func newGarageSource(config Config, base migrate.Base) (g *garageSource, err error) {
-	config.Account = cmp.Or(config.Account, catalog.GarageAccount)
 	g = &garageSource{config: config}
 	if g.admin, err = config.parseEndpoint("garage_admin", config.GarageAdmin); err != nil {
 		return nil, err
@@ -119,12 +118,16 @@ func (g *garageSource) readInventory(ctx context.Context, report *migrate.Report
 	if err := g.get(ctx, api.listBuckets, nil, &buckets); err != nil {
 		return nil, err
 	}
-	listed := &inventory{Accounts: []sourceAccount{{Account: admin.Account{Name: g.config.Account}, isFromPlan: true}}}
+	account := sourceAccount{
+		Account:    admin.Account{Name: g.accountName()},
+		isFromPlan: true, isDefault: g.config.Account == "",
+	}
+	listed := &inventory{Accounts: []sourceAccount{account}}
 	byID := make(map[string]garageKey, len(keys))
 	for _, k := range keys {
 		byID[k.ID] = k
 		listed.Keys = append(listed.Keys, admin.Key{
-			ID: k.ID, Secret: k.SecretAccessKey, Name: keyName(k.Name), Account: g.config.Account, Expires: k.Expiration,
+			ID: k.ID, Secret: k.SecretAccessKey, Name: keyName(k.Name), Account: g.accountName(), Expires: k.Expiration,
 			CreateBuckets: k.Permissions.CreateBucket, Narrowed: true,
 		})
 	}
@@ -159,7 +162,7 @@ func keyName(name string) string {
 // nameBucket makes the first global alias that is valid here the bucket's name.
 func (g *garageSource) nameBucket(b *garageBucket, keys map[string]garageKey) *sourceBucket {
 	named := &sourceBucket{
-		ID: "garage/" + b.ID, Account: g.config.Account, Aliases: []admin.BucketAlias{{Name: b.ID}},
+		ID: "garage/" + b.ID, Account: g.accountName(), Aliases: []admin.BucketAlias{{Name: b.ID}},
 		Settings: map[admin.Setting]string{},
 	}
 	for _, name := range slices.Sorted(slices.Values(b.GlobalAliases)) {
@@ -277,3 +280,6 @@ func (g *garageSource) openBucket(id string, key garageKey) *s3Bucket {
 	}
 	return b
 }
+
+// accountName names the account that gets all buckets and keys.
+func (g *garageSource) accountName() string { return cmp.Or(g.config.Account, catalog.GarageAccount) }

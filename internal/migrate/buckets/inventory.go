@@ -29,6 +29,8 @@ type sourceAccount struct {
 	Users  []sourceUser `json:"users,omitempty"`
 	// isFromPlan marks an account that the operator named, and that may therefore exist already.
 	isFromPlan bool
+	// isDefault marks a name that the plan left open. It must not be that of a person or a group.
+	isDefault bool
 }
 
 type sourceUser struct {
