@@ -77,8 +77,8 @@ consent; see docs/migrate/export.md.
 }
 
 const findingsHelp = `Each item that is left out, in conflict or different is named with its reason,
-and the command then exits with 1. With --json, each such item is one line, and
-the last line has the counts.`
+and the command then fails with exit code 1. With --json, each such item is one
+line, and the last line has the counts.`
 
 func recoveryKeyFlag(c *cobra.Command) *string {
 	return c.Flags().String("recovery-key-file", "",

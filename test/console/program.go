@@ -35,7 +35,7 @@ func newProgram(parts *storetest.Parts, members *people.People, pages string) (h
 	var front *proxy.Proxy
 	hosts := &auth.Hosts{
 		People: members, Pages: func() string { return pages }, Logger: slog.New(slog.DiscardHandler),
-		Route: func(host string) *route.Route { return front.Route(host) },
+		Route: func(host, _ string) *route.Route { return front.Route(host) },
 	}
 	front = proxy.New(proxy.Options{
 		SignIn: hosts.SignIn,
