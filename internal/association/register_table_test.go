@@ -31,7 +31,8 @@ func TestListsAsAssociationsKeepThem(t *testing.T) {
 				"Total : 2;;\nMis à jour le 3 mars;;\n",
 			"Léa Durand/l@example.net; Zoé Martin/z@example.net/member/2040-03-10",
 		},
-		"a total": {"name,people\nThe choir,25\nTotal,25", "The choir/member/2040-03-10"},
+		"a name with a digit": {"name\nada2\n", "ada2/member/2040-03-10"},
+		"a total":             {"name,people\nThe choir,25\nTotal,25", "The choir/member/2040-03-10"},
 		"a title about former members": {
 			"Anciens adhérents\nNom;Depuis;Fin\nAl;2020-01-01;2021-01-01\nJo;2020-01-01;", "Al/member/2020-01-01/2021-01-01; Jo",
 		},

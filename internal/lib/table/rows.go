@@ -187,10 +187,15 @@ func (c *rowClassifier) suggestForOneCell(r Record, cell, normalized string) Row
 			return NoteRow
 		}
 		return DoubtfulRow // Bureau and Board are also names
-	case words > maxNameWords, strings.ContainsAny(cell, "0123456789!?"), isRemark(normalized):
+	case words > maxNameWords, strings.ContainsAny(cell, "!?"), hasNumber(normalized), isRemark(normalized):
 		return DoubtfulRow
 	case c.hasFullRows && (r.Line > c.lastLine+1 || words == 1 && c.hasFullNames):
 		return DoubtfulRow
 	}
 	return RecordRow
+}
+
+// hasNumber reports whether a word begins with a digit, as in "Saison 2024". A login name such as "ada2" has none.
+func hasNumber(normalized string) bool {
+	return slices.ContainsFunc(strings.Fields(normalized), func(word string) bool { return isDigits(word[:1]) })
 }
