@@ -108,7 +108,12 @@ func (p *process) signal(s syscall.Signal) error {
 	if p.ended() {
 		return os.ErrProcessDone
 	}
-	return syscall.Kill(p.pid, s)
+	err := syscall.Kill(p.pid, s)
+	if errors.Is(err, syscall.ESRCH) { // it has been reaped, and done is about to be closed
+		<-p.done
+		return os.ErrProcessDone
+	}
+	return err
 }
 
 // memory reads a value of /proc/PID/status, such as VmHWM, in bytes.
