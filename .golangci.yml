@@ -46,6 +46,7 @@ linters:
     errcheck: { exclude-functions: [fmt.Fprint, fmt.Fprintf, fmt.Fprintln,
       (io.ReadCloser).Close, (grange/internal/lib/kv.WriteBatch).Close] }
     exhaustive: { default-signifies-exhaustive: true }
+    misspell: { ignore-rules: [thrid] } # Gmail's X-GM-THRID
     nolintlint: { require-explanation: true, require-specific: true }
     revive: { rules: [ {name: context-as-argument}, {name: error-naming}, {name: exported},
       {name: package-comments}, {name: receiver-naming}, {name: var-naming} ] }

@@ -72,7 +72,7 @@ func (s *Service) PreviewRegister(ctx context.Context, by people.Actor, file Reg
 		return nil, err
 	}
 	if problem := registerProblem(parsed); problem != nil {
-		return &RegisterImport{Table: parsed, Problem: problem}, nil
+		return &RegisterImport{Table: parsed, Problem: problem}, nil //nolint:nilerr // the preview shows it
 	}
 	lines, references := registerLines(parsed), map[string]bool{}
 	for _, line := range lines {

@@ -103,6 +103,7 @@ func TestAContactKeepsAPhotoOfSeveralMegabytes(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	book := w.open("ada", calendar.AddressBook, calendar.FirstAddressBook)
 	first, second := cardWithPhoto("1", "Zoe", 3<<20), cardWithPhoto("1", "Zoé", 1<<20)
+	//nolint:contextcheck // objects uses the test's context too
 	holds := func(want []byte) {
 		t.Helper()
 		o, err := book.Get(ctx, "1.vcf")

@@ -55,7 +55,7 @@ func (n *node) trustDirectory(ctx context.Context) error {
 		n.localGroups.AwaitConfirmed(ctx)
 	}
 	if ctx.Err() != nil {
-		return nil
+		return nil //nolint:nilerr // the node is stopping
 	}
 	return n.dir.RememberKeyFile()
 }

@@ -134,7 +134,7 @@ func (c *call) refuseSource(b *catalog.Bucket, source copySource, denied error) 
 		return denied
 	}
 	o, err := c.store.Head(c.ctx, b, source.key, nil)
-	defer o.Close()
+	defer o.Close() //nolint:staticcheck // a delete marker comes with an error, and nil may be closed
 	if errors.Is(err, store.ErrNoObject) {
 		return noSource(source, err)
 	}

@@ -84,7 +84,7 @@ func newHost() string {
 
 // newDirectory is t.TempDir with a short path, for Unix sockets, that servers can enter after they give up root.
 func newDirectory(t testing.TB) string {
-	dir, err := os.MkdirTemp("", "d")
+	dir, err := os.MkdirTemp("", "d") //nolint:usetesting // see above
 	must(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	must(t, os.Chmod(dir, 0o755))

@@ -15,7 +15,7 @@ func (c *Client) ExportAffairs(ctx context.Context) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
-	resp, err := c.stream(req) //nolint:bodyclose // the caller closes it
+	resp, err := c.stream(req)
 	if err != nil {
 		return nil, err
 	}

@@ -98,7 +98,7 @@ func (s *Server) exportObject(w http.ResponseWriter, r *http.Request) {
 	}
 	s.auditTransfer(r, audit.BucketRead, b)
 	o, err := s.o.Contents.Head(r.Context(), b, r.URL.Query().Get("key"), nil)
-	defer o.Close()
+	defer o.Close() //nolint:staticcheck // a delete marker comes with an error, and nil may be closed
 	if err == nil {
 		err = sendObject(w, r, b, o)
 	}
@@ -208,7 +208,7 @@ type requestContent struct{ body io.Reader }
 // Read implements io.Reader.
 func (c *requestContent) Read(p []byte) (int, error) {
 	n, err := c.body.Read(p)
-	if err != nil && err != io.EOF {
+	if err != nil && err != io.EOF { //nolint:errorlint // io.Reader's contract
 		err = invalid("the content broke off: %v", err)
 	}
 	return n, err
@@ -219,7 +219,7 @@ func (s *Server) importCondition(
 	r *http.Request, b *catalog.Bucket, key string,
 ) (condition objects.Condition, exists bool, err error) {
 	o, err := s.o.Contents.Head(r.Context(), b, key, nil)
-	defer o.Close()
+	defer o.Close() //nolint:staticcheck // a delete marker comes with an error, and nil may be closed
 	switch {
 	case errors.Is(err, store.ErrNoObject):
 		return objects.Condition{IfNoneMatch: []string{"*"}}, false, nil

@@ -83,12 +83,12 @@ func (e *exporter) exportVotes(ctx context.Context) error {
 
 // exportMinutes returns the path of the signed PDF, or of the text if the minutes are not signed yet.
 func (e *exporter) exportMinutes(ctx context.Context, m *vote.Sitting, minutes *vote.Minutes) (string, error) {
-	text := minutes.Title + "\n"
+	text := []byte(minutes.Title + "\n")
 	for _, section := range minutes.Sections() {
-		text += "\n" + section.Heading + "\n\n" + section.Text + "\n"
+		text = fmt.Appendf(text, "\n%s\n\n%s\n", section.Heading, section.Text)
 	}
 	name := fmt.Sprintf("votes/minutes-%s-%s.txt", m.Day, m.ID)
-	if err := e.writeFile(name, []byte(text)); err != nil {
+	if err := e.writeFile(name, text); err != nil {
 		return "", err
 	}
 	signed, err := e.writeDocument(ctx, minutes.File)

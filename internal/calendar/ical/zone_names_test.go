@@ -14,7 +14,7 @@ func TestZonesAreFoundByTheNamesThatProgramsGiveThem(t *testing.T) {
 	for name, want := range map[string]string{
 		`"(UTC+01:00) Brussels, Copenhagen, Madrid, Paris"`:    "0900 0800",
 		`(UTC+01:00) Brussels\, Copenhagen\, Madrid\, Paris`:   "0900 0800",
-		`"(UTC+01:00) Bruxelles, Copenhague, Madrid, Paris"`:   "0900 0800",
+		`"(UTC+01:00) Bruxelles, Copenhague, Madrid, Paris"`:   "0900 0800", //nolint:misspell // French
 		`"(GMT+01.00) Sarajevo/Warsaw/Zagreb"`:                 "0900 0800",
 		`"(UTC) Dublin, Édimbourg, Lisbonne, Londres"`:         "1000 0900",
 		`"(GMT) Greenwich Mean Time : Dublin, Lisbon, London"`: "1000 0900",

@@ -14,12 +14,12 @@ import (
 
 // importingDirectory is a Directory that can have imported entries.
 type importingDirectory interface {
-	// listImportedDNs returns the same pointer for as long as nothing changes.
-	listImportedDNs() (*importedDNs, error)
+	// listOldNames returns the same pointer for as long as nothing changes.
+	listOldNames() (*oldNames, error)
 }
 
-// importedDNs are the DNs that imported people and groups had, by their names in lower case. It is never changed.
-type importedDNs struct {
+// oldNames are the DNs that imported people and groups had, by their names in lower case. It is never changed.
+type oldNames struct {
 	People, Groups map[string]string
 	// Exists reports whether the directory has a person, or else a group, of a name.
 	Exists func(name string, isPerson bool) bool
@@ -27,7 +27,7 @@ type importedDNs struct {
 
 // oldTree is the layout of the earlier directory.
 type oldTree struct {
-	source     *importedDNs
+	source     *oldNames
 	dns        map[place]string
 	places     map[string]place // by folded DN
 	containers map[string]bool  // the folded DNs above entries, up to each suffix
@@ -51,7 +51,7 @@ func isSuffixPart(part rdn) bool {
 }
 
 // newOldTree leaves out an old DN that is the present one of somebody else.
-func (t *tree) newOldTree(names *importedDNs) *oldTree {
+func (t *tree) newOldTree(names *oldNames) *oldTree {
 	old := &oldTree{
 		source: names, dns: map[place]string{}, places: map[string]place{}, containers: map[string]bool{},
 		homes: map[section]oldHome{},
@@ -160,7 +160,7 @@ func (c *conn) currentTree() (*tree, error) {
 	if !ok {
 		return &t, nil
 	}
-	names, err := directory.listImportedDNs()
+	names, err := directory.listOldNames()
 	if err != nil || len(names.People)+len(names.Groups) == 0 {
 		return &t, err
 	}

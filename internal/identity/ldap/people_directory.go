@@ -17,11 +17,11 @@ import (
 // peopleDirectory shows the people of the cluster to LDAP clients.
 type peopleDirectory struct {
 	people *people.People
-	cache  *importedDNsCache
+	cache  *oldNamesCache
 }
 
 // NewPeopleDirectory returns the Directory of the cluster's people.
-func NewPeopleDirectory(p *people.People) Directory { return peopleDirectory{p, new(importedDNsCache)} }
+func NewPeopleDirectory(p *people.People) Directory { return peopleDirectory{p, new(oldNamesCache)} }
 
 // ldapError is an error of package people as that of package ldap.
 func ldapError(err error) error {
@@ -96,14 +96,14 @@ func toLDAPGroup(all *people.Directory, g *people.Listing) *Group {
 	return out
 }
 
-// importedDNsCache has the imported DNs of one people.Directory.
-type importedDNsCache struct {
+// oldNamesCache has the imported DNs of one people.Directory.
+type oldNamesCache struct {
 	sync.Mutex
 	listed *people.Directory
-	names  *importedDNs
+	names  *oldNames
 }
 
-func (d peopleDirectory) listImportedDNs() (*importedDNs, error) {
+func (d peopleDirectory) listOldNames() (*oldNames, error) {
 	all, err := d.people.RememberedDirectory()
 	if err != nil {
 		return nil, fmt.Errorf("list the DNs of imported entries: %w", err)
@@ -112,13 +112,13 @@ func (d peopleDirectory) listImportedDNs() (*importedDNs, error) {
 	defer d.cache.Unlock()
 	if all != d.cache.listed {
 		d.cache.listed = all
-		d.cache.names = importedDNsIn(all)
+		d.cache.names = oldNamesIn(all)
 	}
 	return d.cache.names, nil
 }
 
-func importedDNsIn(all *people.Directory) *importedDNs {
-	names := &importedDNs{People: map[string]string{}, Groups: map[string]string{}}
+func oldNamesIn(all *people.Directory) *oldNames {
+	names := &oldNames{People: map[string]string{}, Groups: map[string]string{}}
 	names.Exists = func(name string, isPerson bool) bool {
 		return isPerson && all.Person(name) != nil || !isPerson && all.Group(name) != nil
 	}

@@ -60,7 +60,7 @@ func Detect(r *bufio.Reader) Format {
 // does not close r. The error is ErrUnsupported, with the format's name, or reports a damaged header.
 func NewReader(r io.Reader) (io.ReadCloser, error) {
 	buffered := bufio.NewReader(r)
-	if _, err := buffered.Peek(len(lz4Magic)); err != nil && err != io.EOF { //nolint:errorlint // io.Reader's contract
+	if _, err := buffered.Peek(len(lz4Magic)); err != nil && err != io.EOF {
 		return nil, err
 	}
 	switch format := Detect(buffered); format {

@@ -38,7 +38,7 @@ var monthNames = [12]string{
 	"jan,january,janv,janvier,januar", "feb,february,fev,fevr,fevrier,februar", "mar,march,mars,marz,mrz",
 	"apr,april,avr,avril", "may,mai", "jun,june,juin,juni", "jul,july,juil,juill,juillet,juli", "aug,august,aout",
 	"sep,sept,september,septembre", "oct,october,octobre,okt,oktober", "nov,november,novembre",
-	"dec,december,decembre,dez,dezember",
+	"dec,december,decembre,dez,dezember", //nolint:misspell // French
 }
 
 // ParseDate returns the date in a cell as "2026-03-05", without a time of day. Years of two digits are 1969 to 2068.
@@ -92,7 +92,7 @@ func LooksLikeDate(text string) bool {
 func (t *Table) settleDateOrder(chosen, remembered DateOrder) {
 	var dayFirst, monthFirst bool
 	t.eachCell(DateField, func(line int, cell string) {
-		if strings.IndexAny(cell[:min(len(cell), 3)], "/-") < 0 {
+		if !strings.ContainsAny(cell[:min(len(cell), 3)], "/-") {
 			return
 		}
 		asDay, dayOK := ParseDate(cell, DayFirst)

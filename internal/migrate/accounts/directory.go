@@ -57,7 +57,7 @@ type interpreter struct {
 	accountsByDN    map[string]*account
 	accountsByLogin map[string]*account // in lower case
 	groupEntries    map[string]*entry   // by DN
-	knownDNs        map[string]bool
+	isKnownDN       map[string]bool
 	unread          map[string][]string // who has each attribute that does not move
 }
 
@@ -66,16 +66,16 @@ func (s *source) interpret(entries []*entry, report *migrate.Report) *directory 
 	in := &interpreter{
 		source: s, report: report, directory: directory{aliases: map[string][]string{}},
 		accountsByDN: map[string]*account{}, accountsByLogin: map[string]*account{}, groupEntries: map[string]*entry{},
-		knownDNs: map[string]bool{}, unread: map[string][]string{},
+		isKnownDN: map[string]bool{}, unread: map[string][]string{},
 	}
 	var groupEntries []*entry
 	for _, e := range entries {
 		dn := normalDN(e.dn)
-		if in.knownDNs[dn] {
+		if in.isKnownDN[dn] {
 			report.Omit(e.dn, "a second entry with this DN")
 			continue
 		}
-		in.knownDNs[dn] = true
+		in.isKnownDN[dn] = true
 		if in.addEntry(e, dn) {
 			in.groupEntries[dn] = e
 			groupEntries = append(groupEntries, e)
@@ -272,7 +272,7 @@ func (in *interpreter) membersOf(e *entry, visited map[*entry]bool) (members []*
 			members = append(members, in.accountsByDN[dn])
 		case in.groupEntries[dn] != nil:
 			members = append(members, in.membersOf(in.groupEntries[dn], visited)...)
-		case isOutermost && !in.knownDNs[dn]:
+		case isOutermost && !in.isKnownDN[dn]:
 			in.report.Notice(e.dn, "its member "+value+" is not in the source")
 		}
 	}
@@ -291,9 +291,9 @@ func (in *interpreter) addReaders() {
 	var readers *group
 	for _, reader := range in.Readers {
 		dn := normalDN(reader.DN)
-		if !in.knownDNs[dn] && reader.PasswordFile == "" {
+		if !in.isKnownDN[dn] && reader.PasswordFile == "" {
 			in.report.Omit(reader.DN, "this reader has no entry: give it a password_file")
-		} else if !in.knownDNs[dn] {
+		} else if !in.isKnownDN[dn] {
 			in.addAccount(&entry{dn: reader.DN}, true)
 		}
 		a := in.accountsByDN[dn]

@@ -48,21 +48,21 @@ func newHTTPClient(config Config, base migrate.Base) (*http.Client, error) {
 	}, nil
 }
 
-// sourceRefusal is an answer of a source with a status of 300 or more.
-type sourceRefusal struct {
+// refusalError is an answer of a source with a status of 300 or more.
+type refusalError struct {
 	status  int
 	Code    string `json:"code"`
 	Message string `json:"message"`
 }
 
-func (e *sourceRefusal) Error() string {
+func (e *refusalError) Error() string {
 	return strings.TrimSuffix(fmt.Sprintf("the source answered %d %s: %.300s", e.status,
 		cmp.Or(e.Code, http.StatusText(e.status)), e.Message), ": ")
 }
 
 // statusOf is the status of a refusal, and 0 for other errors.
 func statusOf(err error) int {
-	if refusal, ok := errors.AsType[*sourceRefusal](err); ok {
+	if refusal, ok := errors.AsType[*refusalError](err); ok {
 		return refusal.status
 	}
 	return 0
@@ -100,7 +100,7 @@ func sendOnce(client *http.Client, req *http.Request) (*http.Response, error) {
 		return resp, nil
 	}
 	defer func() { _ = resp.Body.Close() }()
-	refusal := &sourceRefusal{status: resp.StatusCode}
+	refusal := &refusalError{status: resp.StatusCode}
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorBytes)) // the status says enough
 	if xml.Unmarshal(text, refusal) != nil {
 		_ = json.Unmarshal(text, refusal)

@@ -80,7 +80,7 @@ func (p *linePager[T]) nextPage(take func(value T, offset int64) bool) (more boo
 	for range maxPageLines {
 		var value T
 		err := values.Decode(&value)
-		if err == io.EOF { //nolint:errorlint // a value that is cut short is io.ErrUnexpectedEOF
+		if err == io.EOF { // a value that is cut short is io.ErrUnexpectedEOF
 			return false, nil
 		}
 		if err != nil {

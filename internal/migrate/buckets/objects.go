@@ -145,27 +145,27 @@ func (b *bucketSync) removeObject(ctx context.Context, row *objectRow) error {
 	return nil
 }
 
-// brokenStream is a content that could not be read to its end.
-type brokenStream struct{ cause error }
+// brokenStreamError is a content that could not be read to its end.
+type brokenStreamError struct{ cause error }
 
-func (e *brokenStream) Error() string { return "its content broke off: " + e.cause.Error() }
+func (e *brokenStreamError) Error() string { return "its content broke off: " + e.cause.Error() }
 
 // watchedReader remembers the failure of a content, which its consumer would blame on the other end.
 type watchedReader struct {
 	content io.Reader
-	failure atomic.Pointer[brokenStream]
+	failure atomic.Pointer[brokenStreamError]
 }
 
 // Read implements io.Reader.
 func (r *watchedReader) Read(p []byte) (int, error) {
 	n, err := r.content.Read(p)
 	if err != nil && err != io.EOF {
-		r.failure.CompareAndSwap(nil, &brokenStream{err})
+		r.failure.CompareAndSwap(nil, &brokenStreamError{err})
 	}
 	return n, err
 }
 
-// consume passes a content to use and closes it. A failure to read it is a *brokenStream, whatever use makes of that.
+// consume passes a content to use and closes it. A failure to read it is a *brokenStreamError, whatever use returns.
 func consume(content io.ReadCloser, use func(io.Reader) error) error {
 	defer func() { _ = content.Close() }() // it was only read
 	watched := &watchedReader{content: content}
@@ -183,7 +183,7 @@ func retryBroken(ctx context.Context, transfer func() error) (err error) {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if _, isBroken := errors.AsType[*brokenStream](err); !isBroken {
+		if _, isBroken := errors.AsType[*brokenStreamError](err); !isBroken {
 			break
 		}
 	}

@@ -96,7 +96,7 @@ func (b *s3Bucket) objects(ctx context.Context) *cursor[sourceObject] {
 
 // objectError explains the refusal to send an object.
 func objectError(err error) error {
-	refusal, ok := errors.AsType[*sourceRefusal](err)
+	refusal, ok := errors.AsType[*refusalError](err)
 	switch {
 	case !ok:
 		return err

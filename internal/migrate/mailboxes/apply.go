@@ -198,7 +198,7 @@ func (c *folderCopy) fetchBatches(ctx context.Context, to chan<- *messageBatch) 
 	err := c.store.fetch(ctx, c.folder.source, c.folder.missing, func(f fetchedMessage) error {
 		if f.failure != nil {
 			c.report.omit(f.describe(c.folder.source), f.failure.Error())
-			return nil
+			return nil //nolint:nilerr // the message is named, and the folder goes on
 		}
 		size := f.content.Size()
 		var err error

@@ -16,7 +16,7 @@ func withQuorumPolicy(m *quorum.Monitor, next http.Handler) http.Handler {
 		r = r.WithContext(quorum.Begin(r.Context(), exchange.AccessOf(r, quorum.Read)))
 		if m.Allows(quorum.MemberRead) {
 			marker := &staleMarker{ResponseWriter: w, request: r}
-			defer marker.mark() // for an answer without a body
+			defer marker.mark() //nolint:contextcheck // for an answer without a body; it has the request
 			w = marker
 		}
 		next.ServeHTTP(w, r)

@@ -157,7 +157,7 @@ const livenessTimeout = 10 * time.Second
 // Stuck tells why the process does no work. It asks no other node: a restart brings back neither a majority nor room
 // on a disk.
 func (h *Check) Stuck(ctx context.Context) error {
-	if h.o.Room.Level() >= diskspace.Halted { // writes wait for room on purpose
+	if h.o.Room.Level() >= diskspace.Halted { //nolint:contextcheck // writes wait for room on purpose
 		return nil
 	}
 	looked := h.looked.Load()

@@ -122,9 +122,9 @@ func TestFormsAgainstTheirPolicies(t *testing.T) {
 
 func TestSizesOfTheFile(t *testing.T) {
 	cases := map[string]struct{ least, most int64 }{
-		`{"bucket": "box"}`:                   {0, math.MaxInt64},
-		`["content-length-range", 1, 10]`:     {1, 10},
-		`["content-length-range", "1", "10"]`: {1, 10},
+		`{"bucket": "box"}`:                                                {0, math.MaxInt64},
+		`["content-length-range", 1, 10]`:                                  {1, 10},
+		`["content-length-range", "1", "10"]`:                              {1, 10},
 		`["content-length-range", 1, 10], ["content-length-range", 5, 20]`: {5, 10},
 	}
 	for conditions, want := range cases {

@@ -91,7 +91,7 @@ func detachFields(v reflect.Value) bool {
 	case reflect.TypeFor[time.Time](), reflect.TypeFor[netip.Addr](), reflect.TypeFor[netip.Prefix]():
 		return true
 	}
-	for i := range v.NumField() {
+	for i := range v.NumField() { //nolint:modernize // Fields also builds each StructField, which is slow
 		field := v.Field(i)
 		if !field.IsZero() && (!field.CanSet() || !detach(field)) {
 			return false

@@ -55,7 +55,7 @@ func (t *text) readFrom(r *bufio.Reader) error {
 	for t.left >= 0 {
 		piece, err := r.ReadSlice('\n')
 		t.write(piece)
-		if err == io.EOF { //nolint:errorlint // a wrapped one says that something broke off
+		if err == io.EOF { // a wrapped one says that something broke off
 			return nil
 		}
 		if err != nil && !errors.Is(err, bufio.ErrBufferFull) {
