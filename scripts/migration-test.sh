@@ -26,7 +26,7 @@ if [ "${1:-}" = --inside ]; then
 fi
 
 [ "$(id -u)" = 0 ] || skip "they need root, for namespaces and for Dovecot"
-[ -f .tools/old-servers/complete ] && [ -x .tools/garage/bin/garage ] || scripts/test-deps
+if [ ! -f .tools/old-servers/complete ] || [ ! -x .tools/garage/bin/garage ]; then scripts/test-deps; fi
 [ -x .tools/garage/bin/garage ] || skip "Garage comes from conda-forge, which needs micromamba"
 mkdir -p .tools/bin
 go build -o .tools/bin/grange ./cmd/grange
