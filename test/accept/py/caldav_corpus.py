@@ -1,4 +1,4 @@
-"""Stores the sample files of four packages. Each entry comes back as written, or is refused with an answer that says so.
+"""Stores the sample files of four packages. Each entry comes back as written or converted, or its refusal is told.
 
 Some samples are broken on purpose. Many have the same UID, so each UID gets the number of its file.
 """
@@ -25,6 +25,21 @@ def entries(data):
     return [found[0] for found in re.finditer(rb"(?ms)^BEGIN:(VEVENT|VTODO|VJOURNAL)$.*?^END:\1$", data)]
 
 
+def outline(entry):
+    """Gives the entry's lines without the two things that an import converts: zones, and text in other encodings."""
+    lines = re.sub(rb"\n[ \t]", b"", entry).split(b"\n")
+    times = [line.rpartition(b":")[2] for line in lines if re.match(rb"DTSTART|DTEND|DUE|EXDATE|RECURRENCE-ID", line)]
+    return tuple(times + [line for line in lines if re.match(rb"UID|RRULE", line)])
+
+
+def is_converted(file, entry):
+    """Local times get the zone of X-WR-TIMEZONE, and text becomes plain UTF-8."""
+    has_local_time = re.search(rb"(?m)^(?!.*TZID)[A-Z-]+(;.*)?:\d{8}T\d{4,6}(,|$)", entry)
+    is_utf8 = entry.decode(errors="ignore").encode() == entry
+    in_zone = has_local_time and b"X-WR-TIMEZONE" in file.read_bytes().upper()
+    return in_zone or not is_utf8 or b"QUOTED-PRINTABLE" in entry.upper()
+
+
 imported = []
 for file in sorted(pathlib.Path(sys.argv[3]).rglob("*.ics")):
     count["files"] += 1
@@ -38,9 +53,12 @@ exported = set(entries(must("GET", CALENDAR)))
 # An entry with the UID of another in its file gets a new one, and of such that differ only by DTSTAMP one is kept.
 identity = re.compile(rb"(?m)^(UID|DTSTAMP)\b.*\n([ \t].*\n)*")
 renamed = {identity.sub(b"", entry) for entry in exported if b"\nUID" not in entry}
+outlines = {outline(entry) for entry in exported}
 for file, written, told in imported:
     for entry in written:
         fate = "entries" if entry in exported else "renamed" if identity.sub(b"", entry) in renamed else "refused"
+        if fate == "refused" and is_converted(file, entry) and outline(entry) in outlines:
+            fate = "converted"
         assert fate != "refused" or told, (file, entry)
         count[fate] += 1
 
