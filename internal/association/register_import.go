@@ -207,7 +207,8 @@ func (m *importer) add(p *Party) {
 	for _, former := range p.FormerIDs {
 		m.byID[former] = p
 	}
-	if m.byID[p.ID] = p; p.Person != "" && p.People == 0 {
+	m.byID[p.ID] = p
+	if p.Person != "" && p.People == 0 {
 		m.byLogin[p.Person] = p
 	}
 	if name := phrase.Fold(p.Name); !slices.Contains(m.byName[name], p) {

@@ -233,7 +233,8 @@ func (s *Service) Appoint(ctx context.Context, by people.Actor, p *people.Person
 		if s.Officers == nil {
 			s.Officers = map[Office][]string{}
 		}
-		if s.Officers[office] = holders; !slices.Contains(Offices, office) || len(holders) > maxOfficeHolders {
+		s.Officers[office] = holders
+		if !slices.Contains(Offices, office) || len(holders) > maxOfficeHolders {
 			return Refuse(phrase.New("affairs.too-many"))
 		}
 		return nil

@@ -94,7 +94,8 @@ func (r Record) Translated(person, group func(string) string) Record {
 		settings.Officers = map[association.Office][]string{}
 		for office, holders := range r.Settings.Officers {
 			for _, holder := range holders {
-				if holder = person(holder); holder != "" {
+				holder = person(holder)
+				if holder != "" {
 					settings.Officers[office] = append(settings.Officers[office], holder)
 				}
 			}
@@ -107,7 +108,8 @@ func (r Record) Translated(person, group func(string) string) Record {
 		year := *r.Year
 		year.Limits = map[string]association.Cents{}
 		for circle, limit := range r.Year.Limits {
-			if circle = group(circle); circle != "" {
+			circle = group(circle)
+			if circle != "" {
 				year.Limits[circle] = limit
 			}
 		}

@@ -271,7 +271,8 @@ func (s *recordReader) add(r table.Record) error {
 		l.reference = simplified(l.Text + " " + oneLine(r.Cell(s.whoColumn)))
 	}
 	for _, details := range r.All("details") {
-		if details = oneLine(details); strings.HasPrefix(details, l.Text) {
+		details = oneLine(details)
+		if strings.HasPrefix(details, l.Text) {
 			l.Text = details
 		} else if !strings.Contains(l.Text, details) {
 			l.Text = oneLine(l.Text + " " + details)

@@ -58,7 +58,8 @@ func oldLayoutOf(path string) (l pathLayout, ok bool) {
 		folder = dav.NextcloudFolder
 	}
 	for _, l := range oldLayouts {
-		if l.root = folder + l.root; strings.HasPrefix(path+"/", l.root) {
+		l.root = folder + l.root
+		if strings.HasPrefix(path+"/", l.root) {
 			l.principal, l.calendars, l.addressBooks = l.root+l.principal, l.root+l.calendars, l.root+l.addressBooks
 			return l, true
 		}

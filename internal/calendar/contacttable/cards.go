@@ -93,7 +93,8 @@ func typesOf(text string) (types []string) {
 // splitValues separates the values that Google joins in one cell.
 func splitValues(cell string) (values []string) {
 	for value := range strings.SplitSeq(cell, ":::") {
-		if value = strings.Join(strings.Fields(value), " "); value != "" {
+		value = strings.Join(strings.Fields(value), " ")
+		if value != "" {
 			values = append(values, value)
 		}
 	}

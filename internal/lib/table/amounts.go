@@ -79,7 +79,8 @@ func parseAmount(text string, mark DecimalMark) (a Amount, proven DecimalMark, a
 	if whole == "" {
 		number += "0"
 	}
-	if decimals = strings.TrimRight(decimals, "0"); decimals != "" {
+	decimals = strings.TrimRight(decimals, "0")
+	if decimals != "" {
 		number += "." + decimals
 	}
 	return Amount{Number: number, Currency: m[2] + m[5]}, proven, ambiguous

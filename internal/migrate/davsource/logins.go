@@ -167,7 +167,8 @@ func knownLogins(ctx context.Context, run *migrate.Run) ([]string, error) {
 // The name is empty if the run has refused her, because somebody else has her name here.
 func (s *sourceAccess) nameHere(run *migrate.Run, login string) (name string, expected bool) {
 	login = cmp.Or(s.Rename[login], login)
-	if name, expected = run.ExpectedPerson(login); expected {
+	name, expected = run.ExpectedPerson(login)
+	if expected {
 		return name, true
 	}
 	return login, false

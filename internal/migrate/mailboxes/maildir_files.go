@@ -185,7 +185,8 @@ func parseSubscriptions(text []byte, separator string) map[string]bool {
 	}
 	names := make(map[string]bool)
 	for line := range strings.Lines(string(text)) {
-		if line = strings.TrimSuffix(line, "\n"); line != "" {
+		line = strings.TrimSuffix(line, "\n")
+		if line != "" {
 			names[strings.Join(decodeLevels(strings.Split(line, separator)), mailbox.Separator)] = true
 		}
 	}

@@ -191,7 +191,8 @@ type rationed struct {
 
 // ReadAt implements io.ReaderAt.
 func (r *rationed) ReadAt(p []byte, off int64) (int, error) {
-	if r.left -= int64(len(p)); r.left < 0 {
+	r.left -= int64(len(p))
+	if r.left < 0 {
 		return 0, ErrZIPTooLarge
 	}
 	return r.ReaderAt.ReadAt(p, off)

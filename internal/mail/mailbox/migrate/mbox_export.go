@@ -86,7 +86,8 @@ func writeQuoted(w *bufio.Writer, r *bufio.Reader) error {
 			_ = w.WriteByte('>')
 		}
 		_, _ = w.Write(line)
-		if begins = !more; begins {
+		begins = !more
+		if begins {
 			_ = w.WriteByte('\n')
 		}
 	}

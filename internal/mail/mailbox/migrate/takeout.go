@@ -86,7 +86,8 @@ func splitLabels(list string) (labels []string) {
 		} else {
 			label, list, _ = strings.Cut(list, ",")
 		}
-		if label = strings.TrimSpace(label); label != "" {
+		label = strings.TrimSpace(label)
+		if label != "" {
 			labels = append(labels, label)
 		}
 	}

@@ -30,11 +30,13 @@ func (w *writer) newText() *text {
 
 // write takes a line, or a piece of one. Errors come with Flush.
 func (t *text) write(piece []byte) {
-	if t.left -= int64(len(piece)); t.left < 0 {
+	t.left -= int64(len(piece))
+	if t.left < 0 {
 		return
 	}
 	piece, ends := bytes.CutSuffix(piece, []byte("\n"))
-	if _, _ = t.out.Write(piece); len(piece) > 0 {
+	_, _ = t.out.Write(piece)
+	if len(piece) > 0 {
 		t.last = piece[len(piece)-1]
 	}
 	if !ends {
