@@ -132,7 +132,27 @@ func TestTimelineGoesByDateOfTakingAndElseByTheFilesDate(t *testing.T) {
 	if got := outline(w.browser().logIn("ada"), "/photos?folder=bobs"); got != "" {
 		t.Errorf("ada sees %q", got)
 	}
-	address := bob.contentOf("/photos")
-	bob.want("HEIC for Safari", w.fetch(address, "Accept", "image/avif,image/heic,*/*"), 200, "", string(heic))
-	bob.want("HEIC for others", w.fetch(address, "Accept", "image/avif,*/*"), 200, "", "<svg")
+}
+
+func TestHEICGoesOnlyToThoseWhoDecodeIt(t *testing.T) {
+	w := newWorld(t)
+	bob := w.bobWithFiles()
+	heic, err := os.ReadFile("../files/thumbnail/testdata/photograph.heic")
+	w.must(err)
+	bob.putPicture("a.HEIC", string(heic))
+	screen := bob.contentOf("/files/bobs?path=a.HEIC")
+	embedded := strings.Replace(screen, "size=screen", "size=embedded", 1)
+	for address, wantOriginal := range map[string]bool{screen: true, embedded: false} {
+		got := w.fetch(address, "Accept", "image/avif,image/heic,*/*")
+		if got.header.Get("Content-Type") != "image/heic" || (got.text == string(heic)) != wantOriginal {
+			t.Errorf("%s: %d bytes, %v", address, len(got.text), got.header)
+		}
+		icon := w.fetch(address, "Accept", "image/avif,*/*")
+		bob.want("without a decoder", icon, 200, "", "<svg")
+		if got.header.Get("Vary") != "Accept" || icon.header.Get("Vary") != "Accept" {
+			t.Errorf("%s: a cache would confuse the answers: %v, %v", address, got.header, icon.header)
+		}
+	}
+	bob.post("/logout")
+	bob.want("after the logout", w.fetch(embedded, "Accept", "image/heic"), 403, "", "")
 }

@@ -8,6 +8,7 @@ import (
 	"grange/internal/console/shell/spaces"
 	"grange/internal/files"
 	"grange/internal/files/textfile"
+	"grange/internal/files/thumbnail"
 	"grange/internal/lib/id"
 	"grange/internal/store"
 	"grange/internal/store/access"
@@ -28,6 +29,9 @@ type filePage struct {
 
 // Action is the URL of a form about the file.
 func (p *filePage) Action(do string) string { return p.URL("", p.Path, "do", do) }
+
+// IsHEIC tells whether the preview is one that the page's script converts.
+func (p *filePage) IsHEIC() bool { return thumbnail.IsHEIC(p.Path) }
 
 func showFile(c *request, at *spaces.Location, rights entryRights) error {
 	o, err := at.Tree.File(c.Ctx, at.Path, nil)

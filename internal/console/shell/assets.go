@@ -91,7 +91,11 @@ func (c *Request) SendAsset(name string) error {
 var kinds = map[string]string{
 	".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml",
 	".png": "image/png", ".woff2": "font/woff2", ".wasm": "application/wasm", ".txt": "text/plain; charset=utf-8",
+	".gz": "application/gzip",
 }
+
+// decoderPolicy is the content security policy of heic-worker.js, the one script that may compile WebAssembly.
+const decoderPolicy = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; connect-src 'self'"
 
 // ServeHTTP implements http.Handler.
 func (a *assets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -103,6 +107,9 @@ func (a *assets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	h := w.Header()
 	securityHeaders(h)
+	if name == a.hashed["heic-worker.js"] {
+		h.Set("Content-Security-Policy", decoderPolicy)
+	}
 	h.Set("Cache-Control", "public, max-age=31536000, immutable")
 	h.Set("Content-Type", kinds[path.Ext(name)])
 	http.ServeContent(w, r, name, time.Time{}, bytes.NewReader(raw))

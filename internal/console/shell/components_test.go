@@ -98,6 +98,9 @@ func TestModulesImportEachOtherByTheirHashedNames(t *testing.T) {
 			continue
 		}
 		for _, quoted := range assetReference.FindAllString(string(raw), -1) {
+			if quoted == `"./this.program"` { // libheif's name for itself
+				continue
+			}
 			references++
 			if a.content[strings.TrimPrefix(strings.Trim(quoted, `"`), "./")] == nil {
 				t.Errorf("%s refers to %s, which is not served", name, quoted)
@@ -106,6 +109,18 @@ func TestModulesImportEachOtherByTheirHashedNames(t *testing.T) {
 	}
 	if references == 0 {
 		t.Error("no asset refers to another")
+	}
+}
+
+func TestOnlyTheHEICWorkerMayCompileWebAssembly(t *testing.T) {
+	a := readAssets()
+	for name := range a.hashed {
+		response := httptest.NewRecorder()
+		a.ServeHTTP(response, httptest.NewRequestWithContext(t.Context(), http.MethodHead, a.path(name), nil))
+		policy := response.Header().Get("Content-Security-Policy")
+		if strings.Contains(policy, "wasm-unsafe-eval") != (name == "heic-worker.js") {
+			t.Errorf("%s: %s", name, policy)
+		}
 	}
 }
 

@@ -121,14 +121,15 @@ func PreviewOf(name string) FilePreview {
 	}
 }
 
-// AllowPreviews lets this page load images, media and frames from the content origin.
+// AllowPreviews lets this page load images, media and frames from the content origin, and heic.js fetch from it.
 func (c *Request) AllowPreviews() {
 	const name = "Content-Security-Policy"
 	from := c.ContentURL
 	if strings.Contains(c.Writer.Header().Get(name), "img-src "+from) {
 		return
 	}
-	policy := strings.Replace(c.Writer.Header().Get(name), "img-src", "img-src "+from, 1)
+	policy := strings.NewReplacer("img-src", "img-src "+from, "connect-src", "connect-src "+from).
+		Replace(c.Writer.Header().Get(name))
 	c.Writer.Header().Set(name, policy+"; media-src "+from+"; frame-src "+from)
 }
 

@@ -18,20 +18,26 @@ const SizeParam = "size"
 // Picture has the URLs with which the templates of pictures.html show a picture.
 type Picture struct {
 	Name string
-	// Thumbnail is "" for a format that only browsers decode.
+	// Thumbnail is "" for a format that has none.
 	Thumbnail string
+	// IsHEIC: most browsers need heic.js to show Thumbnail and Screen.
+	IsHEIC bool
 	// Screen is what the viewer shows.
 	Screen   string
 	Download string
 }
 
 // HasThumbnail tells whether a file's name is that of a picture which gets a thumbnail.
-func HasThumbnail(name string) bool { return thumbnail.Supports(name) }
+func HasThumbnail(name string) bool { return thumbnail.Supports(name) || thumbnail.IsHEIC(name) }
 
 // NewPicture returns the picture at a content URL that has a query, and whose handler calls SendPictureCopy.
 func NewPicture(name, contentURL string) *Picture {
 	p := &Picture{Name: name, Screen: contentURL + "&" + SizeParam + "=" + string(thumbnail.Screen), Download: contentURL}
-	if HasThumbnail(name) {
+	p.IsHEIC = thumbnail.IsHEIC(name)
+	switch {
+	case p.IsHEIC:
+		p.Thumbnail = contentURL + "&" + SizeParam + "=" + string(thumbnail.Embedded)
+	case HasThumbnail(name):
 		p.Thumbnail = contentURL + "&" + SizeParam + "=" + string(thumbnail.Small)
 	}
 	return p
@@ -63,6 +69,12 @@ func (c *Request) SendPicture(picture *thumbnail.Copy, err error, policy CachePo
 	name, mediaType := "preview.jpg", "image/jpeg"
 	var body []byte
 	var etag string
+	if err == nil && picture.IsHEIC() {
+		name, mediaType = "preview.heic", heicType
+		if !c.acceptsHEIC() {
+			err = thumbnail.ErrNoPreview
+		}
+	}
 	switch {
 	case errors.Is(err, thumbnail.ErrNoPreview):
 		name, mediaType = "no-preview.svg", "image/svg+xml"
@@ -74,10 +86,10 @@ func (c *Request) SendPicture(picture *thumbnail.Copy, err error, policy CachePo
 	case err != nil:
 		return err
 	default:
-		body = picture.JPEG
+		body = picture.Data
 		etag = picture.ETag
 	}
-	c.describeContent(name, FilePreview{Kind: "picture", MediaType: mediaType}, true)
+	c.describePicture(name, mediaType)
 	c.AllowCaching(policy)
 	span, wanted := c.PrepareRange(&object.Version{ETag: etag, Size: int64(len(body))})
 	if !wanted {
@@ -87,8 +99,14 @@ func (c *Request) SendPicture(picture *thumbnail.Copy, err error, policy CachePo
 	return content.Send(c.Ctx, c.Writer, span, part, ContentIdleTimeout)
 }
 
-// maxAnimationBytes is the longest GIF that the viewer plays. A longer one shows its first frame.
-const maxAnimationBytes = 8 << 20
+const (
+	// maxAnimationBytes is the longest GIF that the viewer plays. A longer one shows its first frame.
+	maxAnimationBytes = 8 << 20
+	// maxHEICBytes is the longest HEIC file that the viewer fetches.
+	maxHEICBytes = 64 << 20
+
+	heicType = "image/heic"
+)
 
 // DescribeOriginalPicture tells whether a request for the screen-sized copy is better answered with the file itself,
 // and then sets the headers for that: a GIF keeps its animation, and some browsers decode formats that we do not.
@@ -97,21 +115,29 @@ func (c *Request) DescribeOriginalPicture(name string, size int64) bool {
 		return false
 	}
 	var mediaType string
-	switch strings.ToLower(path.Ext(name)) {
-	case ".gif":
-		if size <= maxAnimationBytes {
-			mediaType = "image/gif"
-		}
-	case ".avif":
+	switch extension := strings.ToLower(path.Ext(name)); {
+	case extension == ".gif" && size <= maxAnimationBytes:
+		mediaType = "image/gif"
+	case extension == ".avif":
 		mediaType = "image/avif"
-	case ".heic", ".heif":
-		c.Writer.Header().Add("Vary", "Accept")
-		if strings.Contains(c.HTTP.Header.Get("Accept"), "image/heic") {
-			mediaType = "image/heic"
-		}
+	case thumbnail.IsHEIC(name) && c.acceptsHEIC() && size <= maxHEICBytes:
+		mediaType = heicType
+	default:
+		return false
 	}
-	if mediaType != "" {
-		c.describeContent(name, FilePreview{Kind: "picture", MediaType: mediaType}, true)
-	}
-	return mediaType != ""
+	c.describePicture(name, mediaType)
+	return true
+}
+
+// acceptsHEIC tells whether the request is from heic.js, or from a browser that shows HEIC by itself.
+func (c *Request) acceptsHEIC() bool {
+	c.Writer.Header().Add("Vary", "Accept")
+	return strings.Contains(c.HTTP.Header.Get("Accept"), heicType)
+}
+
+// describePicture sets the headers of a picture that pages show, and that their scripts may read. Any origin may: the
+// right to it is in its URL, and the content origin takes no cookie.
+func (c *Request) describePicture(name, mediaType string) {
+	c.describeContent(name, FilePreview{Kind: "picture", MediaType: mediaType}, true)
+	c.Writer.Header().Set("Access-Control-Allow-Origin", "*")
 }

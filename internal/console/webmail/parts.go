@@ -145,6 +145,11 @@ func (c *request) sendAttachment(out io.Writer, o *openMessage, personID string)
 	if err != nil {
 		return err
 	}
+	if thumbnail.IsHEIC(a.Name) && c.DescribeOriginalPicture(a.Name, a.Size) {
+		c.AllowCaching(shell.CacheUnchanging)
+		_, err = io.Copy(out, a.part.Decoded())
+		return err
+	}
 	if c.WantsPictureCopy() {
 		return c.SendPictureCopy(thumbnail.Source{
 			Key: fmt.Sprintf("mail/%x/%d", sha256.Sum256([]byte(personID+c.Param("mail"))), a.Number), Requester: personID,

@@ -51,7 +51,7 @@ func (s *server) sendPreview(ctx context.Context, q *dav.Request, asked previewR
 		return err
 	}
 	q.W.Header().Set("ETag", `"`+preview.ETag+`"`)
-	return q.Send(http.StatusOK, "image/jpeg", preview.JPEG)
+	return q.Send(http.StatusOK, "image/jpeg", preview.Data)
 }
 
 func (s *server) makePreview(ctx context.Context, q *dav.Request, asked previewRequest) (*thumbnail.Copy, error) {

@@ -40,11 +40,7 @@ var dateTable = db.Table[[]byte]{Prefix: "date/", Codec: db.Bytes{}}
 
 // IsPhotograph tells whether a file's name is that of a format which cameras, phones and scanners write.
 func IsPhotograph(name string) bool {
-	switch strings.ToLower(path.Ext(name)) {
-	case ".heic", ".heif", ".avif":
-		return true
-	}
-	return Supports(name)
+	return Supports(name) || IsHEIC(name) || strings.EqualFold(path.Ext(name), ".avif")
 }
 
 // DatedFile is a file of a listing, whose date of taking is wanted.

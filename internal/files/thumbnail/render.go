@@ -22,9 +22,13 @@ type sizeProfile struct {
 	maxBytes  int
 }
 
+// smallProfile makes copies that fit an inline item.
+var smallProfile = sizeProfile{side: 288, square: true, qualities: []int{76, 64, 52, 40, 28, 16}, maxBytes: 16_000}
+
 var profiles = map[Size]sizeProfile{
-	Small:  {side: 288, square: true, qualities: []int{76, 64, 52, 40, 28, 16}, maxBytes: 16_000}, // an inline item
-	Screen: {side: 2048, qualities: []int{80, 60, 35, 10}, maxBytes: 1_000_000},                   // an item
+	Small:    smallProfile,
+	Embedded: smallProfile,
+	Screen:   {side: 2048, qualities: []int{80, 60, 35, 10}, maxBytes: 1_000_000}, // an item
 }
 
 // geometry returns the part of a picture that is shown, and the size that it gets before it is turned upright.

@@ -37,7 +37,7 @@ const (
 )
 
 var (
-	// copyTable has the JPEG files, by copyKey.
+	// copyTable has the copies, by copyKey.
 	copyTable = db.Table[[]byte]{Prefix: "copy/", Codec: db.Bytes{}}
 	// markerTable has one byte for each row of copyTable, so that the sweep finds the copies without reading them.
 	markerTable = db.Table[[]byte]{Prefix: "marker/", Codec: db.Bytes{}}
@@ -69,18 +69,18 @@ func (s *Service) loadCopy(ctx context.Context, bucket id.Bucket, content conten
 	if !ok {
 		return nil
 	}
-	jpeg, err := copyTable.Get(ctx, p, copyKey(content, size))
+	data, err := copyTable.Get(ctx, p, copyKey(content, size))
 	if err != nil {
 		return nil
 	}
-	return newCopy(*jpeg)
+	return newCopy(*data)
 }
 
 func (s *Service) storeCopy(ctx context.Context, bucket id.Bucket, content contentID, size Size, c *Copy) {
-	if len(c.JPEG) <= profiles[Screen].maxBytes {
+	if len(c.Data) <= profiles[Screen].maxBytes {
 		key := copyKey(content, size)
 		s.save(ctx, bucket,
-			copyTable.Write(key, &c.JPEG, item.Condition{}), markerTable.Write(key, &[]byte{1}, item.Condition{}))
+			copyTable.Write(key, &c.Data, item.Condition{}), markerTable.Write(key, &[]byte{1}, item.Condition{}))
 	}
 }
 

@@ -1,9 +1,9 @@
 // Package thumbnail makes thumbnails and screen-sized copies of pictures, and reads the dates on which they were taken.
 //
 // It decides no rights: a file comes from the caller's [Tree] at each request, and only then is a copy looked up.
-// Copies are JPEG, upright, and have no metadata but a colour profile. They are derived data: kept in a system bucket
-// by the original's content, made again when they are missing, and deleted by [Service.Sweep]. See
-// docs/formats/thumbnails.md.
+// Copies are JPEG, except for [Embedded]. They are upright, and have no metadata but a colour profile. They are derived
+// data: kept in a system bucket by the original's content, made again when they are missing, and deleted by
+// [Service.Sweep]. See docs/formats/thumbnails.md.
 //
 // A picture is decoded only after its header has shown that it fits the pixel limit and the memory budget.
 package thumbnail
@@ -42,6 +42,9 @@ const (
 	Small Size = "small"
 	// Screen is the whole picture, at 2048 pixels on its longer side.
 	Screen Size = "screen"
+	// Embedded is the thumbnail that a HEIC file contains, as a HEIC file. Of other formats it is the same as Small,
+	// since phones' apps often convert a photograph and keep its name.
+	Embedded Size = "embedded"
 )
 
 const (
@@ -107,7 +110,7 @@ func New(o Options) *Service {
 	}
 	s.memory = semaphore.NewWeighted(s.decodeBytes)
 	s.recent.MaxCost = cacheBytes
-	s.recent.Cost = func(key string, c *Copy) int64 { return int64(len(key) + cap(c.JPEG)) }
+	s.recent.Cost = func(key string, c *Copy) int64 { return int64(len(key) + cap(c.Data)) }
 	s.failures.MaxCost = maxFailures
 	s.dates.MaxCost = cacheBytes
 	s.dates.Cost = func(_ id.Bucket, d *dateIndex) int64 { return d.bytes() }
@@ -117,15 +120,18 @@ func New(o Options) *Service {
 
 // Copy is a smaller picture. It is shared: the caller changes nothing in it.
 type Copy struct {
-	JPEG []byte
+	Data []byte
 	// ETag is without quotes.
 	ETag string
 }
 
-func newCopy(jpeg []byte) *Copy {
-	sum := sha256.Sum256(jpeg)
-	return &Copy{JPEG: jpeg, ETag: hex.EncodeToString(sum[:12])}
+func newCopy(data []byte) *Copy {
+	sum := sha256.Sum256(data)
+	return &Copy{Data: data, ETag: hex.EncodeToString(sum[:12])}
 }
+
+// IsHEIC tells whether the copy is a HEIC file, and not a JPEG.
+func (c *Copy) IsHEIC() bool { return isHEIF(c.Data) }
 
 // Source is an original that the caller has found the requester may read.
 type Source struct {
@@ -171,7 +177,7 @@ func (s *Service) Object(ctx context.Context, o *store.Object, size Size, reques
 		return c, nil
 	}
 	c, fresh, err := s.renderOnce(ctx, source, size)
-	if fresh && int64(len(c.JPEG)) <= o.Size { // so that tiny files cannot fill the disks outside any quota
+	if fresh && int64(len(c.Data)) <= o.Size { // so that tiny files cannot fill the disks outside any quota
 		s.storeCopy(ctx, o.Bucket, content, size, c)
 	}
 	return c, err
@@ -227,14 +233,14 @@ func (s *Service) renderOnce(ctx context.Context, source Source, size Size) (c *
 	if c, err := s.remembered(source, size); c != nil || err != nil {
 		return c, false, err
 	}
-	jpeg, err := s.renderWithinBudget(ctx, source, size)
+	data, err := s.renderWithinBudget(ctx, source, size)
 	if errors.Is(err, ErrNoPreview) {
 		s.failures.Put(cacheKey(source, size), struct{}{})
 	}
 	if err != nil {
 		return nil, false, err
 	}
-	c = newCopy(jpeg)
+	c = newCopy(data)
 	s.recent.Put(cacheKey(source, size), c)
 	return c, true, nil
 }
@@ -249,6 +255,9 @@ func (s *Service) renderWithinBudget(ctx context.Context, source Source, size Si
 	data, err := readSource(ctx, source)
 	if err != nil {
 		return nil, err
+	}
+	if size == Embedded && isHEIF(data) {
+		return extractThumbnail(data)
 	}
 	header, err := inspect(data)
 	if err != nil {

@@ -6,13 +6,15 @@ const maxAttempts = 4;
 
 /** @type {Set<HTMLImageElement>} Thumbnails that are near the screen, and not asked for yet. */
 const wanted = new Set();
+/** @type {WeakSet<HTMLImageElement>} */
+const started = new WeakSet();
 let loading = 0;
 
 // A hidden thumbnail has no box, so its parent is watched.
 const nearScreen = new IntersectionObserver((entries) => {
   for (const { target, isIntersecting } of entries) {
     const image = target.querySelector("img.thumbnail:not(.requested)");
-    if (!(image instanceof HTMLImageElement)) nearScreen.unobserve(target);
+    if (!(image instanceof HTMLImageElement) || started.has(image)) nearScreen.unobserve(target);
     else if (isIntersecting) wanted.add(image);
     else wanted.delete(image);
   }
@@ -23,6 +25,7 @@ function loadWanted() {
   for (const image of wanted) {
     if (loading >= maxLoading) return;
     wanted.delete(image);
+    started.add(image);
     loading++;
     load(image).finally(() => {
       loading--;
@@ -36,6 +39,7 @@ function loadWanted() {
  * @param {HTMLImageElement} image
  */
 async function load(image) {
+  if ("heic" in image.dataset) await convert(image);
   const source = image.src;
   image.loading = "eager";
   image.classList.add("requested");
@@ -44,6 +48,15 @@ async function load(image) {
     await new Promise((resolve) => setTimeout(resolve, attempt * 1500));
     image.src = source;
   }
+}
+
+/**
+ * Replaces a HEIC picture that has not been loaded by a JPEG. If that fails, the server's answer to the browser stays.
+ * @param {HTMLImageElement} image
+ */
+async function convert(image) {
+  const source = image.src;
+  image.src = await import("./heic.js").then(({ showable }) => showable(source)).catch(() => source);
 }
 
 /**
@@ -63,6 +76,9 @@ function watchThumbnails() {
     if (image.parentElement) nearScreen.observe(image.parentElement);
   }
 }
+
+const preview = document.querySelector("img.preview[data-heic]");
+if (preview instanceof HTMLImageElement) convert(preview).then(() => preview.classList.add("requested"));
 
 watchThumbnails();
 new MutationObserver(watchThumbnails).observe(document.body, { childList: true, subtree: true });

@@ -3,10 +3,14 @@
 /**
  * What is used of PhotoSwipe's objects.
  * @typedef {{ width: number, height: number, resize(): void }} Slide
- * @typedef {{ width: number, height: number, element?: HTMLImageElement, slide?: Slide }} Content
+ * @typedef {{
+ *   index: number, width: number, height: number, element?: HTMLImageElement, slide?: Slide, state: string,
+ *   data: { src: string, isHEIC: boolean }, loadImage(isLazy: boolean): void,
+ * }} Content
+ * @typedef {{ content: Content, preventDefault(): void }} ContentEvent
  * @typedef {{
  *   currIndex: number, element: HTMLElement, ui: { registerElement(element: object): void },
- *   on(event: string, listener: (event: { content: Content }) => void): void,
+ *   on(event: string, listener: (event: ContentEvent) => void): void,
  *   init(): void, destroy(): void,
  * }} Viewer
  * @typedef {new (options: object) => Viewer} ViewerClass
@@ -46,8 +50,9 @@ export async function openViewer(first) {
   const icon = (name) => template.content.querySelector(`[data-icon=${name}]`)?.innerHTML;
   const viewer = new PhotoSwipe({
     // Pages do not know the sizes of pictures. Each is taken to be as large as the window until it has come.
-    dataSource: links.map(({ dataset }) => ({
-      src: dataset.picture, alt: dataset.name, width: innerWidth, height: innerHeight,
+    dataSource: links.map((link) => ({
+      src: link.dataset.picture, alt: link.dataset.name, width: innerWidth, height: innerHeight,
+      isHEIC: link.querySelector("[data-heic]") !== null,
     })),
     index: links.indexOf(first), loop: false, preload: [1, 1], preloaderDelay: 300, counter: false, returnFocus: false,
     bgOpacity: 1, showHideAnimationType: "none", imageClickAction: "zoom", clickToCloseNonZoomable: false,
@@ -55,7 +60,15 @@ export async function openViewer(first) {
     closeTitle: texts.close, zoomTitle: texts.zoom, arrowPrevTitle: texts.previous, arrowNextTitle: texts.next,
     closeSVG: icon("close"), zoomSVG: icon("zoom"), arrowPrevSVG: icon("previous"), arrowNextSVG: icon("next"),
   });
-  viewer.on("contentLoadImage", ({ content }) => content.element?.addEventListener("load", () => takeSize(content)));
+  viewer.on("contentLoadImage", (event) => {
+    const { content } = event;
+    if (content.data.isHEIC) {
+      event.preventDefault();
+      loadHEIC(viewer, content);
+    } else {
+      content.element?.addEventListener("load", () => takeSize(content));
+    }
+  });
   viewer.on("uiRegister", () => {
     addCaption(viewer, links);
     /** @param {string} name */
@@ -74,6 +87,20 @@ export async function openViewer(first) {
   viewer.element.setAttribute("aria-label", texts.title ?? "");
   viewer.element.setAttribute("aria-modal", "true");
   viewer.element.focus();
+}
+
+/**
+ * Converts a picture, and then has the viewer load the result. The one on the screen goes before its neighbours.
+ * @param {Viewer} viewer
+ * @param {Content} content It loses its element when the viewer drops it.
+ */
+async function loadHEIC(viewer, content) {
+  const { data } = content;
+  content.state = "loading";
+  const distance = () => content.element ? Math.abs(content.index - viewer.currIndex) : Infinity;
+  const src = await import("./heic.js").then(({ showable }) => showable(data.src, distance)).catch(() => data.src);
+  content.data = { ...data, src, isHEIC: false }; // a copy, so that the JPEG goes with the content
+  content.loadImage(false);
 }
 
 /** @param {Content} content A picture that has just been loaded. */

@@ -69,7 +69,7 @@ func (p *Pictures) At(path, etag string) (*shell.Picture, error) {
 func MostlyPictures(entries []files.Entry) bool {
 	pictures := 0
 	for i := range entries {
-		if thumbnail.Supports(entries[i].Path) {
+		if shell.HasThumbnail(entries[i].Path) {
 			pictures++
 		}
 	}

@@ -18,3 +18,10 @@ picture.save("lossless.webp", lossless=True)
 picture.quantize(4).save("picture.bmp")
 picture.save("picture.tiff", compression="tiff_lzw")
 picture.save("picture.heic", exif=exif.tobytes())
+
+# As a phone held upright writes it: in tiles, turned by a property, and with a thumbnail.
+exif[0x0112] = 6
+sideways = picture.resize((1200, 1600), Image.NEAREST).transpose(Image.ROTATE_90)
+photograph = pillow_heif.from_pillow(sideways)
+photograph.info["thumbnails"] = [320]
+photograph.save("photograph.heic", exif=exif.tobytes(), tile_size=512)
