@@ -60,6 +60,25 @@ func TestACertificateMakesS3SpeakHTTPSOnly(t *testing.T) {
 	}
 }
 
+// Patroni trusts only the cluster's CA, whatever addresses the operator's certificate covers.
+func TestEtcdShowsTheClusterCAToALocalClientWithoutAName(t *testing.T) {
+	dir := t.TempDir()
+	certFile, keyFile := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+	writeCertificate(t, certFile, keyFile, 7)
+	r := start(t, settings(t, filepath.Join(dir, "data"), "GRANGE_TLS_CERT_FILE="+certFile,
+		"GRANGE_TLS_KEY_FILE="+keyFile, "GRANGE_ETCD_LISTEN=127.0.0.1:0"))
+	u, err := url.Parse(r.Services["etcd"])
+	must(t, err)
+	d := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}
+	conn, err := d.DialContext(t.Context(), "tcp", u.Host)
+	must(t, err)
+	defer conn.Close()
+	issuer := conn.(*tls.Conn).ConnectionState().PeerCertificates[0].Issuer.CommonName
+	if !strings.HasPrefix(issuer, "Grange cluster CA") {
+		t.Errorf("got a certificate from %q, want one from the cluster's CA", issuer)
+	}
+}
+
 func TestANewCertificateIsTakenUpAndABrokenOneIsNot(t *testing.T) {
 	synctest.Test(t, replaceCertificate)
 }

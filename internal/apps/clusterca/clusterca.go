@@ -104,14 +104,16 @@ func NewIssuer(c *catalog.Client, configured func() *tls.Certificate, hosts []st
 }
 
 // GetCertificate is for tls.Config. It returns the operator's certificate if that covers the name that the client asks
-// for, or the local address if it asks for none. Otherwise it returns one of the cluster's CA.
+// for, or the local address if it asks for none. Otherwise it returns one of the cluster's CA. So it does for a client
+// on this machine that asks for no name: Patroni connects by address, and trusts only that CA.
 func (i *Issuer) GetCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	host := strings.ToLower(hello.ServerName)
 	if host == "" {
 		host, _, _ = net.SplitHostPort(hello.Conn.LocalAddr().String())
 		host, _, _ = strings.Cut(host, "%")
 	}
-	if own := i.configured(); own != nil && own.Leaf != nil && own.Leaf.VerifyHostname(host) == nil {
+	wantsClusterCA := hello.ServerName == "" && isFromThisMachine(hello.Conn)
+	if own := i.configured(); !wantsClusterCA && own != nil && own.Leaf != nil && own.Leaf.VerifyHostname(host) == nil {
 		return own, nil
 	}
 	now := time.Now()
@@ -129,6 +131,13 @@ func (i *Issuer) GetCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, e
 	}
 	i.issued.Put(host, certificate)
 	return certificate, nil
+}
+
+// isFromThisMachine reports whether a connection comes from loopback, or from the very address that it went to.
+func isFromThisMachine(c net.Conn) bool {
+	client, clientOK := c.RemoteAddr().(*net.TCPAddr)
+	server, serverOK := c.LocalAddr().(*net.TCPAddr)
+	return clientOK && serverOK && (client.IP.IsLoopback() || client.IP.Equal(server.IP))
 }
 
 func (a *authorityRecord) issue(hosts []string, now time.Time) (*tls.Certificate, error) {
