@@ -143,6 +143,7 @@ OIDC_REDIRECT_URI={base}/auth/auth/openid_connect/callback
         subject_template: "{{ user.sub }}"
         localpart_template: "{{ user.preferred_username }}"
         display_name_template: "{{ user.name }}"
+        email_template: "{{ user.email }}"
 `,
 	},
 	{

@@ -25,7 +25,9 @@ var identityRulesByRecipe = map[string]identityRules{
 	},
 	"jitsi":    {},
 	"mastodon": {keySetting: "OIDC_UID_FIELD", required: []string{"ALLOW_UNSAFE_AUTH_PROVIDER_REATTACH=false"}},
-	"matrix":   {keySetting: "subject_template", labels: []string{"localpart_template", "display_name_template"}},
+	"matrix": {
+		keySetting: "subject_template", labels: []string{"localpart_template", "display_name_template", "email_template"},
+	},
 	"nextcloud": {
 		keySetting: "--mapping-uid",
 		required: []string{
