@@ -41,7 +41,8 @@ func (n *node) openMailboxes() {
 func (n *node) mailboxTask() worker.Spec {
 	return worker.Spec{
 		Name: "mailboxes", Description: "Forgets mail 30 days after it was deleted", Interval: 12 * time.Hour, Tranquility: 2,
-		Step: n.forAllNodes(n.mailboxes.Tidy),
+		Step:  n.forAllNodes(n.mailboxes.Tidy),
+		Delay: 5 * time.Minute, // it lists all mail, and after a start all mail clients come back at once
 	}
 }
 

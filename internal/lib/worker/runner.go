@@ -55,7 +55,7 @@ func newRunner(s Spec, stored settings, events Events) *runner {
 // run does steps until ctx ends.
 func (r *runner) run(ctx context.Context) {
 	r.mu.Lock()
-	r.mu.due = time.Now()
+	r.mu.due = time.Now().Add(r.spec.Delay)
 	r.mu.Unlock()
 	for r.wait(ctx) {
 		r.step(ctx)

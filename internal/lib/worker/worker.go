@@ -24,6 +24,8 @@ type Spec struct {
 	// Step does some of the work, at most a few seconds of it. It is never called twice at once. When ctx ends it
 	// returns soon. After an error it is called again, after a pause.
 	Step func(ctx context.Context) (Progress, error)
+	// Delay is how long after the start the first step is due.
+	Delay time.Duration
 	// Interval is how long the worker rests after a step that found nothing to do.
 	Interval time.Duration
 	// Tranquility is how long to sleep after a step relative to how long it took, until an operator says otherwise.
