@@ -193,7 +193,11 @@ func (s *Store) openItemValue(
 		if err := s.readPart(ctx, block.Address{Bucket: b.ID, Hash: e.Hash}, part, int64(e.Offset)); err != nil {
 			return nil, err
 		}
-		data = append(data, part...)
+		if len(data) == 0 {
+			data = part
+		} else {
+			data = append(data, part...)
+		}
 	}
 	if len(v.Envelope) == 0 {
 		if int64(len(data)) != v.Size {

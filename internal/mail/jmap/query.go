@@ -219,6 +219,10 @@ func (q *emailQuery) results(
 	narrow, decideAll := s.Candidates, q.CalculateTotal || wanted == math.MaxInt
 	if decideAll {
 		narrow = s.Filter
+	} else if len(q.Sort) == 1 && q.Sort[0].Property == "receivedAt" && orders[0].Descending {
+		var lookupErr error
+		found, err = q.firstMatches(ctx, s, q.newestCandidates(ctx, s, &lookupErr), wanted)
+		return found, len(found), cmp.Or(lookupErr, err)
 	}
 	entries, err := narrow(ctx, q.s.messages())
 	if err != nil {
@@ -235,9 +239,41 @@ func (q *emailQuery) results(
 		s = search.New(q.s.box, search.And())
 		defer s.Close()
 	}
+	found, err = q.firstMatches(ctx, s, ordered, wanted)
+	return found, max(total, len(found)), err
+}
+
+// newestCandidates yields one entry of each message that the full-text index does not rule out, the newest first. It
+// looks at older mail only when the caller gets there. After an error, which it stores in failure, it finds no more.
+func (q *emailQuery) newestCandidates(ctx context.Context, s *search.Search, failure *error) iter.Seq[*mailbox.Entry] {
+	narrow := func(_ *mailbox.Folder, entries []*mailbox.Entry) []*mailbox.Entry {
+		if *failure != nil {
+			return nil
+		}
+		entries, *failure = s.Candidates(ctx, entries)
+		return entries
+	}
+	return func(yield func(*mailbox.Entry) bool) {
+		var yielded fulltext.Set
+		for e := range mailbox.NewestFirst(q.s.Folders, narrow) {
+			if !visible(e.Entry) || yielded.Has(uint32(e.Message)) {
+				continue
+			}
+			yielded.Add(uint32(e.Message))
+			if !yield(e.Entry) {
+				return
+			}
+		}
+	}
+}
+
+// firstMatches returns the first candidates that match, at most so many; of a collapsed thread only one.
+func (q *emailQuery) firstMatches(
+	ctx context.Context, s *search.Search, candidates iter.Seq[*mailbox.Entry], wanted int,
+) (found []*mailbox.Entry, _ error) {
 	shown := map[uint64]bool{}
 	self := func(e *mailbox.Entry) *mailbox.Entry { return e }
-	err = search.Each(ctx, s, ordered, self, func(e *mailbox.Entry, matches bool) bool {
+	err := search.Each(ctx, s, candidates, self, func(e *mailbox.Entry, matches bool) bool {
 		if matches && !shown[e.Thread] {
 			found = append(found, e)
 			if q.CollapseThreads {
@@ -246,7 +282,7 @@ func (q *emailQuery) results(
 		}
 		return len(found) < wanted
 	})
-	return found, max(total, len(found)), err
+	return found, err
 }
 
 func (q *emailQuery) count(found []*mailbox.Entry) int {

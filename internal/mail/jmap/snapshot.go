@@ -15,6 +15,7 @@ type snapshot struct {
 	*mailbox.View
 	box     *mailbox.Mailbox
 	entries []filed // see all
+	lookups int     // calls of email before entries was built
 }
 
 // filed is an entry with its folder.
@@ -83,7 +84,19 @@ func (s *snapshot) messages() []*mailbox.Entry {
 	return entries
 }
 
-func (s *snapshot) email(id mailbox.MessageID) email {
+// maxSingleLookups is how many messages are looked up one by one, before it pays to sort all entries.
+const maxSingleLookups = 256
+
+func (s *snapshot) email(id mailbox.MessageID) (found email) {
+	if s.entries == nil && s.lookups < maxSingleLookups {
+		s.lookups++
+		for e := range mailbox.OfMessage(s.Folders, id) {
+			if visible(e.Entry) {
+				found = append(found, filed{e.Entry, e.In})
+			}
+		}
+		return found
+	}
 	all := s.all()
 	first := sort.Search(len(all), func(i int) bool { return all[i].Message >= id })
 	end := first

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"container/heap"
 	"iter"
+	"math"
 	"slices"
 )
 
@@ -24,25 +25,32 @@ func CompareNewest(a, b FolderEntry) int {
 	return cmp.Or(cmp.Compare(b.Message, a.Message), cmp.Compare(a.In.ID, b.In.ID), cmp.Compare(a.UID, b.UID))
 }
 
-// pageDigest describes the live entries of a page. It takes 4 bytes for each thread.
+// pageDigest describes the live entries of a page. It takes at most 5 bytes for each.
 type pageDigest struct {
 	newest  *Entry   // the first by CompareNewest; nil if the page has no live entry
 	threads []uint32 // the low bits of Entry.Thread, ascending
+	// byMessage has the places of the entries in the order of their messages, which run from first to last.
+	byMessage   []uint8
+	first, last MessageID
 }
+
+var _ uint8 = pageUIDs - 1 // a place fits
 
 // digest is computed on first use. It must not be called on a page that a transaction may still change.
 func (p *page) digest(in *Folder) *pageDigest {
 	if known := p.cachedDigest.Load(); known != nil {
 		return known
 	}
-	d := &pageDigest{threads: make([]uint32, len(p.live))}
+	d := &pageDigest{threads: make([]uint32, len(p.live)), byMessage: make([]uint8, len(p.live)), first: math.MaxUint32}
 	for i := range p.live {
 		e := &p.live[i]
-		d.threads[i] = uint32(e.Thread)
+		d.threads[i], d.byMessage[i] = uint32(e.Thread), uint8(i)
+		d.first, d.last = min(d.first, e.Message), max(d.last, e.Message)
 		if d.newest == nil || CompareNewest(FolderEntry{e, in}, FolderEntry{d.newest, in}) < 0 {
 			d.newest = e
 		}
 	}
+	slices.SortFunc(d.byMessage, func(a, b uint8) int { return cmp.Compare(p.live[a].Message, p.live[b].Message) })
 	slices.Sort(d.threads)
 	d.threads = slices.Compact(d.threads)
 	p.cachedDigest.Store(d)
@@ -130,6 +138,28 @@ func CountUpTo(folders []*Folder, last FolderEntry) (count int) {
 		}
 	}
 	return count
+}
+
+// OfMessage yields the entries of a message in folders.
+func OfMessage(folders []*Folder, id MessageID) iter.Seq[FolderEntry] {
+	return func(yield func(FolderEntry) bool) {
+		for _, f := range folders {
+			for _, p := range f.pages {
+				d := p.digest(f)
+				if id < d.first || id > d.last {
+					continue
+				}
+				i, _ := slices.BinarySearchFunc(d.byMessage, id, func(place uint8, id MessageID) int {
+					return cmp.Compare(p.live[place].Message, id)
+				})
+				for ; i < len(d.byMessage) && p.live[d.byMessage[i]].Message == id; i++ {
+					if !yield(FolderEntry{&p.live[d.byMessage[i]], f}) {
+						return
+					}
+				}
+			}
+		}
+	}
 }
 
 // InThreads returns the entries of folders that belong to the threads, by Entry.Thread, each list the newest first.

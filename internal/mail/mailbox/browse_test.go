@@ -69,3 +69,26 @@ func TestTheNewestEntriesOfALargeFolderOpenOnePage(t *testing.T) {
 		t.Errorf("%d pages were opened", opened)
 	}
 }
+
+func TestOfMessageFindsEveryCopy(t *testing.T) {
+	random := rand.New(rand.NewPCG(3, 4))
+	choose := func(uint32) (int64, uint64) { return 0, 0 }
+	folders := []*Folder{folderWith(1, 900, choose), folderWith(2, 0, choose), folderWith(3, 600, choose)}
+	copies := folders[2]
+	for i := range copies.Len() {
+		copies.At(i).Message = MessageID(random.IntN(1000))
+	}
+	for id := range MessageID(1002) {
+		var want []FolderEntry
+		for _, f := range folders {
+			for i := range f.Len() {
+				if e := f.At(i); e.Message == id {
+					want = append(want, FolderEntry{e, f})
+				}
+			}
+		}
+		if got := slices.SortedFunc(OfMessage(folders, id), CompareNewest); !slices.Equal(got, want) {
+			t.Fatalf("message %d: got %v, want %v", id, got, want)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package fulltext
 import (
 	"encoding/binary"
 	"math/bits"
+	"slices"
 )
 
 // A posting list is the gaps between ascending numbers in a Rice code, least significant bit first: the gap's high bits
@@ -56,6 +57,7 @@ func peek(data []byte, position uint64) uint64 {
 func decodePostings(ids []uint64, data []byte, count int, r postingRange) ([]uint64, error) {
 	low, end := riceBits(r, count), 8*uint64(len(data))
 	next, position := r.first, uint64(0)
+	ids = slices.Grow(ids, count)
 	for range count {
 		start := position
 		word := peek(data, position)

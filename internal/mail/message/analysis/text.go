@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"unicode/utf8"
 
 	"grange/internal/mail/message"
@@ -93,15 +94,25 @@ func Walk(root *message.Part, yield func(Passage) bool) error {
 	return nil
 }
 
+// textBuffers is the memory that PartText needs for one part.
+type textBuffers struct {
+	pending  [2 * passageBytes]byte
+	transfer [4 << 10]byte
+}
+
+var textBufferPool = sync.Pool{New: func() any { return new(textBuffers) }}
+
 // PartText yields the decoded text of one part in pieces, until yield returns false. Of HTML it yields what a browser
 // shows, with each run of white space as one space.
 func PartText(p *message.Part, yield func(string) bool) error {
-	out := &textCutter{yield: yield, pending: make([]byte, 0, min(p.End-p.BodyStart, 2*passageBytes))}
+	buffers := textBufferPool.Get().(*textBuffers) // it holds nothing else
+	defer textBufferPool.Put(buffers)
+	out := &textCutter{yield: yield, pending: buffers.pending[:0]}
 	var err error
 	if p.Subtype == "html" {
 		err = copyHTMLText(out, p.Text())
 	} else {
-		_, err = io.CopyBuffer(out, p.Text(), make([]byte, 4<<10))
+		_, err = io.CopyBuffer(out, p.Text(), buffers.transfer[:])
 	}
 	switch {
 	case errors.Is(err, errStopped):

@@ -43,6 +43,8 @@ func Words(text string) iter.Seq[Word] {
 				end++
 			case ascii:
 				s.asciiWord(text[start:end], start)
+			case isLatin(text[start:end]):
+				s.segment(text[start:end], start)
 			default:
 				s.unicodeRun(text[start:end], start)
 			}
@@ -73,21 +75,38 @@ type wordSplitter struct {
 }
 
 func (s *wordSplitter) asciiWord(word string, offset int) {
-	for i := range min(len(word), MaxWordBytes) {
-		s.folded = append(s.folded, word[i]|0x20) // digits have this bit already
+	folded := s.folded[:min(len(word), MaxWordBytes)]
+	for i := range folded {
+		folded[i] = word[i] | 0x20 // digits have this bit already
 	}
-	s.start, s.end = offset, offset+len(word)
-	s.flush()
+	s.stopped = !s.yield(Word{Folded: folded, Start: offset, End: offset + len(word)})
+}
+
+// The Latin blocks of Unicode from À on. They hold only letters, but for × and ÷.
+const firstLatin, lastLatin = 0xc0, 0x24f
+
+// isLatin reports whether a run has only ASCII and Latin letters. UAX #29 puts no boundary between those.
+func isLatin(run string) bool {
+	for _, r := range run {
+		if r >= utf8.RuneSelf && (r < firstLatin || r > lastLatin || r == '×' || r == '÷') {
+			return false
+		}
+	}
+	return true
 }
 
 func (s *wordSplitter) unicodeRun(run string, offset int) {
 	for segments := words.FromString(run); segments.Next() && !s.stopped; {
-		segment, base := segments.Value(), offset+segments.Start()
-		for i, r := range segment {
-			s.addRune(r, base+i)
-		}
-		s.flush()
+		s.segment(segments.Value(), offset+segments.Start())
 	}
+}
+
+// segment takes the text between two word boundaries.
+func (s *wordSplitter) segment(text string, offset int) {
+	for i, r := range text {
+		s.addRune(r, offset+i)
+	}
+	s.flush()
 }
 
 func (s *wordSplitter) addRune(r rune, offset int) {
@@ -167,11 +186,25 @@ func appendFolded(to []byte, r rune) []byte {
 		return append(to, byte(r)|0x20)
 	case r < utf8.RuneSelf:
 		return append(to, byte(r))
+	case r >= firstLatin && r <= lastLatin:
+		return append(to, foldedLatin[r-firstLatin]...)
 	case r >= 0xac00 && r <= 0xd7a3: // Hangul syllables are decomposed by rule, and are in no table
 		return norm.NFKD.AppendString(to, string(r))
 	case r == '´': // typed for an apostrophe; its normal form is a space with an accent
 		return append(to, '\'')
 	}
+	return appendDecomposed(to, r)
+}
+
+// foldedLatin saves the lookups for the accented letters that most mail has.
+var foldedLatin = func() (folded [lastLatin - firstLatin + 1]string) {
+	for i := range folded {
+		folded[i] = string(appendDecomposed(nil, firstLatin+rune(i)))
+	}
+	return folded
+}()
+
+func appendDecomposed(to []byte, r rune) []byte {
 	decomposed := norm.NFKD.PropertiesString(string(r)).Decomposition()
 	if decomposed == nil {
 		return appendBase(to, r)
