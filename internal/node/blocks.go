@@ -77,7 +77,7 @@ func (n *node) buildStore(context.Context) error {
 	teller := webhook.New(webhook.Options{Region: n.c.Region, HostID: n.dir.Node.Short()})
 	n.later(func() error { teller.Close(); return nil })
 	n.replicas = replica.New(replica.Options{
-		Proposer: replica.Guard(n.groups, n.quorum), State: n.storage.Meta, Catalog: n.catalog, Self: n.dir.Node,
+		Proposer: n.proposer, State: n.storage.Meta, Catalog: n.catalog, Self: n.dir.Node,
 		Caller: n.rpc, Router: n.members, Holds: n.groups.Has, Changes: n.changes, Quorum: n.quorum,
 	})
 	n.rpc.Methods.Handle(n.replicas.Handlers())

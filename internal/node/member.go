@@ -46,8 +46,9 @@ func (n *node) startGroups(ctx context.Context) error {
 		Router: n.members, Caller: n.rpc, StreamCaller: n.rpc, HasRoom: n.storage.Room.HasSpace, Shortage: n.shortages,
 		Reads: readModes[n.c.Reads], Logger: n.log, Events: n.groupEvents(), Core: core.Config{Copied: n.dir.Copied},
 	})
-	proposer := recovery.HoldRequests(n.groups, func() bool { return n.rolledBack.IsReplacingCatalog() })
-	n.catalog = catalog.NewClient(replica.Guard(proposer, n.quorum), n.storage.Meta, replica.Fence)
+	n.proposer = replica.Guard(
+		recovery.HoldRequests(n.groups, func() bool { return n.rolledBack.IsReplacingCatalog() }), n.quorum)
+	n.catalog = catalog.NewClient(n.proposer, n.storage.Meta, replica.Fence)
 	if n.ring != nil {
 		n.catalog.SetSecrets(n.ring)
 	}

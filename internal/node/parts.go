@@ -144,6 +144,7 @@ type clusterParts struct {
 	shortages *diskspace.Cluster
 
 	groups      *raftgroup.Host
+	proposer    raftgroup.Proposer // groups, with the policies for client requests
 	localGroups *localgroups.Set
 	changes     *watch.Hub
 	quorum      *quorum.Monitor

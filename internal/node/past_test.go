@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -141,5 +142,45 @@ func TestTheNodesThatAreLeftGoOnWhenMostAreLostForGood(t *testing.T) {
 	nodes, err := a.api.Nodes(t.Context())
 	if err != nil || len(nodes) != 2 {
 		t.Errorf("members after the recovery: got %d, %v, want 2", len(nodes), err)
+	}
+}
+
+// A node that does not vote in the catalog starts without asking the others, and so learns of the rollback when it
+// already serves.
+func TestRequestsWaitWhileARolledBackCatalogIsReplaced(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	a, _, _ := startThree(t, dir)
+	a.healthy(t)
+	d := startMember(t, dir, "d", a.invite(t))
+	d.put(t, "/first/early", "written before the copy")
+	must(t, d.stop())
+	data, backup := d.settings.DataDir, t.TempDir()
+	must(t, os.CopyFS(backup, os.DirFS(data)))
+	d.restart(t)
+	_, err := d.api.CreateAccount(t.Context(), admin.NewAccount{Name: "later"})
+	must(t, err)
+	d.put(t, "/first/late", "written after the copy")
+	must(t, d.stop())
+	must(t, os.RemoveAll(data))
+	must(t, os.CopyFS(data, os.DirFS(backup)))
+
+	d.restart(t)
+	// The first request ends when the new replica works. Later ones arrive in each phase of the replacement.
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	replaced := make(chan struct{})
+	requests.Go(func() {
+		defer close(replaced)
+		d.wants(t, "/first/late", "written after the copy")
+	})
+	for i := 0; ; i++ {
+		select {
+		case <-replaced:
+			return
+		case <-time.After(250 * time.Millisecond):
+			requests.Go(func() { d.wants(t, "/first/late", "written after the copy") })
+			requests.Go(func() { d.put(t, fmt.Sprint("/first/", i), "written during the replacement") })
+		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 const (
 	// maxHold is for how long after a rollback requests wait for the catalog. A replacement that takes longer lacks a
 	// majority, and clients are told to try later.
-	maxHold = 10 * time.Second
+	maxHold = 20 * time.Second
 	// holdInterval is the pause between the barriers of a request that waits.
 	holdInterval = 50 * time.Millisecond
 )
