@@ -34,8 +34,13 @@ const (
 	maxValueBytes = 2048
 )
 
-// askTimeout is how long a node that is up may take to describe its settings.
-const askTimeout = 2 * time.Second
+const (
+	// askTimeout is how long a node that is up may take to describe its settings.
+	askTimeout = 2 * time.Second
+	// restartDelay lets the answer to a restart request reach the node that sent it. A stopping node drains its admin
+	// API, but closes the connections to other nodes at once.
+	restartDelay = time.Second
+)
 
 // Options connect a Service to its node.
 type Options struct {
@@ -64,9 +69,10 @@ func (c *Service) Handlers() map[string]transport.Handler {
 	return map[string]transport.Handler{
 		methodConfig: func(ctx context.Context, _ id.Node, _ []byte) ([]byte, error) { return json.Marshal(c.own(ctx)) },
 		MethodRestart: func(ctx context.Context, _ id.Node, _ []byte) ([]byte, error) {
-			if err := c.restartIfPossible(ctx); err != nil {
+			if err := c.acceptRestart(ctx); err != nil {
 				return []byte(err.Error()), nil //nolint:nilerr // the answer is the reason of a refusal
 			}
+			time.AfterFunc(restartDelay, c.o.Restart)
 			return nil, nil
 		},
 	}
@@ -226,11 +232,16 @@ func (c *Service) RestartNode(ctx context.Context, name string) error {
 		return err
 	}
 	if to.ID == c.o.Self {
-		return c.restartIfPossible(ctx)
+		if err := c.acceptRestart(ctx); err != nil {
+			return err
+		}
+		c.o.Restart()
+		return nil
 	}
 	refusal, err := c.o.Caller.Call(ctx, to.ID, MethodRestart, nil)
 	if err != nil {
-		return &admin.Error{Code: admin.Unavailable, Message: fmt.Sprintf("node %s was not restarted: %v", name, err)}
+		return &admin.Error{Code: admin.Unavailable, Message: fmt.Sprintf(
+			"node %s has not confirmed the restart: %v", name, err)}
 	}
 	if len(refusal) > 0 {
 		return invalidRequest("%s", refusal)
@@ -238,8 +249,8 @@ func (c *Service) RestartNode(ctx context.Context, name string) error {
 	return nil
 }
 
-// restartIfPossible restarts the node as SIGUSR2 does, unless the next start is known to fail.
-func (c *Service) restartIfPossible(ctx context.Context) error {
+// acceptRestart logs an operator's request to restart this node, or refuses it if the next start is known to fail.
+func (c *Service) acceptRestart(ctx context.Context) error {
 	next, err := c.o.Copy.Next()
 	if err == nil {
 		err = checkStartFiles(next)
@@ -248,7 +259,6 @@ func (c *Service) restartIfPossible(ctx context.Context) error {
 		return invalidRequest("node %s would not start again: %s", c.o.Self.Short(), oneLine(err))
 	}
 	c.o.Logger.LogAttrs(ctx, slog.LevelInfo, "an operator restarts this node")
-	c.o.Restart()
 	return nil
 }
 
