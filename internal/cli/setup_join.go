@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
 	"grange/internal/admin"
 	"grange/internal/cluster/membership"
@@ -21,6 +22,9 @@ import (
 
 // waitsToBeAccepted is in the answer of a node that does.
 const waitsToBeAccepted = "waits to be accepted"
+
+// namingTimeout is how long setup waits for a new member to register its name. In a cluster of format 1 it never does.
+const namingTimeout = 15 * time.Second
 
 // join has this machine ask to join the cluster of an invitation.
 func (s *setupRun) join(ctx context.Context) error {
@@ -130,6 +134,10 @@ func (s *setupRun) awaitJoin(ctx context.Context) error {
 		s.left("join", "this node "+waitsToBeAccepted, remedy+", or \"grange layout apply\" for all that wait")
 		return nil
 	}
+	_ = poll(ctx, namingTimeout, func() bool { // without a name, commands show the node's id
+		self, err := s.self(ctx)
+		return err == nil && self.Name != ""
+	})
 	return s.noteMember(ctx, true)
 }
 

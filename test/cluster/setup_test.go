@@ -102,7 +102,7 @@ func TestClusterWideSettingsReachNodesAndBreakNone(t *testing.T) {
 	a, b := installedMachine(t, w, "a"), installedMachine(t, w, "b")
 	b.refuses("grange setup --zone b --join -", "grange1_cut\n", "not an invitation")
 	token := invitation.FindString(a.run("grange node invite --accept", ""))
-	wantIn(t, b.run("grange setup --zone b --join -", token+"\n"), "changed +join", "layout apply")
+	wantIn(t, b.run("grange setup --zone b --join -", token+"\n"), "changed +join +node b is", "layout apply")
 	wantIn(t, b.run("grange setup --zone b --join -", token+"\n"), "ok +join")
 	a.run("grange layout apply --yes", "")
 
