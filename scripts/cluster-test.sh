@@ -60,6 +60,9 @@ export TMPDIR="$work"
 # first.
 if [ -e "$work/failed" ]; then
 	echo "── what the tests said:"
-	grep -E '^ *(--- FAIL|[a-z_]+_test\.go:[0-9]+:)' "$work/output" | grep -v 'the ends of the logs' | cut -c1-600 | tail -n 40
+	# A message that ends with a colon goes on in the lines below it.
+	awk '/the ends of the logs/ { next }
+		/^ *(--- FAIL|[a-z_]+_test\.go:[0-9]+:)/ { print; more = /:$/ ? 3 : 0; next }
+		more-- > 0' "$work/output" | cut -c1-600 | tail -n 40
 	exit "$(cat "$work/failed")"
 fi
