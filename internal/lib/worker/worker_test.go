@@ -114,6 +114,21 @@ func TestIdleWorkersRestForTheirInterval(t *testing.T) {
 	})
 }
 
+func TestTheFirstStepWaitsForTheDelayUnlessItIsAskedFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		left := &script{start: time.Now(), takes: time.Second, next: idle}
+		asked := &script{start: time.Now(), takes: time.Second, next: idle}
+		m := start(t, mem.New(), worker.Events{},
+			worker.Spec{Name: "left", Step: left.step, Delay: 5 * time.Minute, Interval: time.Hour},
+			worker.Spec{Name: "asked", Step: asked.step, Delay: 5 * time.Minute, Interval: time.Hour})
+		sleep(time.Minute)
+		must(t, m.RunNow("asked"))
+		sleep(10 * time.Minute)
+		wantBegun(t, left, 5*time.Minute)
+		wantBegun(t, asked, time.Minute)
+	})
+}
+
 func TestAStepMayChooseItsRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &script{start: time.Now(), takes: time.Second, next: func(int) (worker.Progress, error) {
