@@ -7,14 +7,16 @@ import (
 	"grange/internal/mail/mta/resolver"
 	"grange/internal/netx/portmap"
 	"grange/internal/node/config"
+	"grange/internal/node/datadir"
 	"grange/internal/ops/reachability"
 )
 
 // startReachability begins to find out at which public addresses the nodes are reached.
 func (n *node) startReachability(ctx context.Context) error {
 	n.reach.Start(ctx, reachability.Options{
-		Self: n.dir.Node, Cluster: n.cluster.ID, Dir: n.dir.Path, Listeners: n.publicListeners(),
-		Detect: len(n.c.PublicAddresses) == 0, Addresses: n.c.PublicIPs(), Gateway: n.c.Gateway,
+		Self: n.dir.Node, Cluster: n.cluster.ID, ReportsFile: n.dir.File(datadir.ReachabilityName),
+		Listeners: n.publicListeners(),
+		Detect:    len(n.c.PublicAddresses) == 0, Addresses: n.c.PublicIPs(), Gateway: n.c.Gateway,
 		StopDelay: n.c.PublicStopDelay, StopTimeout: n.c.StopTimeout, Members: n.members, Network: n.rpc,
 		Discovery: n.meet, Quorum: n.quorum, PortMapper: n.portMapper, Unready: n.unready, Go: n.run, Ended: n.ended,
 		Logger: n.log,

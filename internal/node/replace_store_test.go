@@ -30,3 +30,22 @@ func TestAnUnusedStoreIsSetAsideWholeAlsoAfterACrash(t *testing.T) {
 		t.Errorf("the old store: %+v, %v", old, err)
 	}
 }
+
+func TestAStoreIsSetAsideWithItsFilesAndWithoutTheOperators(t *testing.T) {
+	dir := t.TempDir()
+	l := settings(t, dir)
+	must(t, start(t, l).stop())
+	const folder, notes = datadir.ReplacedPrefix + "test", "notes.txt"
+	for name, content := range map[string]string{
+		datadir.ReachabilityName: `{"version": 1}`, notes: "the router is in the cellar", datadir.ReplaceMarkName: folder,
+	} {
+		must(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
+	}
+
+	start(t, l)
+	for _, name := range []string{notes, filepath.Join(folder, datadir.ReachabilityName)} {
+		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
+			t.Error(err)
+		}
+	}
+}

@@ -102,6 +102,10 @@ func TestClusterWideSettingsReachNodesAndBreakNone(t *testing.T) {
 	a, b := installedMachine(t, w, "a"), installedMachine(t, w, "b")
 	b.refuses("grange setup --zone b --join -", "grange1_cut\n", "not an invitation")
 	token := invitation.FindString(a.run("grange node invite --accept", ""))
+	w.Await("the node has run as long as one that a person sets up", func() error {
+		_, err := b.try("test -e /var/lib/grange/reachability.json", "")
+		return err
+	})
 	wantIn(t, b.run("grange setup --zone b --join -", token+"\n"), "changed +join +node b is", "layout apply")
 	wantIn(t, b.run("grange setup --zone b --join -", token+"\n"), "ok +join")
 	a.run("grange layout apply --yes", "")

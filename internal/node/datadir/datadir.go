@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -30,6 +31,8 @@ const (
 	BlocksName   = "blocks"
 	TokenName    = "admin-token"
 	RuntimeName  = "runtime.json"
+
+	ReachabilityName = "reachability.json"
 )
 
 // Error is the reason for which a data directory is refused, and what to do about it.
@@ -188,6 +191,7 @@ func (d *Dir) mustBeNew() error {
 	if err != nil {
 		return err
 	}
+	wasInUse := slices.ContainsFunc(entries, isReplacedStore)
 	for _, e := range entries {
 		switch name := e.Name(); {
 		case name == lockName, name == KeyName, name == TokenName, name == "lost+found":
@@ -197,7 +201,7 @@ func (d *Dir) mustBeNew() error {
 				d.Path, "holds data but no " + IdentityName,
 				"restore that file from a backup, or name an empty directory to begin anew",
 			}
-		default:
+		case !wasInUse:
 			return &Error{
 				d.Path, fmt.Sprintf("is not empty (%s) and not grange's", name),
 				"name an empty directory with --data-dir",

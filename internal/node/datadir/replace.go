@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"grange/internal/lib/atomicfile"
 	"grange/internal/node/config"
@@ -22,6 +23,10 @@ const (
 	ReplacedPrefix  = ".unused-store-"
 )
 
+// isReplacedStore reports whether an entry of the data directory is such a folder. The directory is then known to be
+// grange's, whatever else has been put there since the first start.
+func isReplacedStore(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), ReplacedPrefix) }
+
 // setStoreAside carries out what ReplaceStore decided. It may be interrupted at any point, and goes on at the next
 // start. The caller holds the directory's lock.
 func setStoreAside(dir string) error {
@@ -38,7 +43,7 @@ func setStoreAside(dir string) error {
 		return err
 	}
 	for _, entry := range []string{
-		MetaName, BlocksName, BackupsName, KeyName, RuntimeName, config.ClusterCopyName, IdentityName,
+		MetaName, BlocksName, BackupsName, KeyName, RuntimeName, ReachabilityName, config.ClusterCopyName, IdentityName,
 	} {
 		err := os.Rename(filepath.Join(dir, entry), filepath.Join(folder, entry))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"time"
@@ -27,8 +26,6 @@ import (
 const (
 	resolveEvery   = time.Minute
 	resolveTimeout = 2 * time.Second
-	// reportsName is the file with the last reports, from which a node that restarts alone knows what to publish.
-	reportsName = "reachability.json"
 )
 
 // watchAddresses follows this machine's addresses, and keeps the last reports on disk.
@@ -105,7 +102,7 @@ func (r *Service) rpcAddresses(ctx context.Context) []netip.Addr {
 	return r.named
 }
 
-// storedReports is the content of reportsName.
+// storedReports is the content of Options.ReportsFile.
 type storedReports struct {
 	Version int                      `json:"version"`
 	Reports map[id.Node]reach.Report `json:"reports"`
@@ -118,13 +115,13 @@ func (r *Service) writeReports(reports map[id.Node]reach.Report) error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.Write(filepath.Join(r.o.Dir, reportsName), raw, 0o600)
+	return atomicfile.Write(r.o.ReportsFile, raw, 0o600)
 }
 
 // readReports returns nothing if the file is missing or unreadable: the reports are exchanged again anyway.
 func (r *Service) readReports(ctx context.Context) map[id.Node]reach.Report {
 	var stored storedReports
-	raw, err := os.ReadFile(filepath.Join(r.o.Dir, reportsName))
+	raw, err := os.ReadFile(r.o.ReportsFile)
 	if err == nil {
 		err = json.Unmarshal(raw, &stored)
 	}
@@ -133,7 +130,7 @@ func (r *Service) readReports(ctx context.Context) map[id.Node]reach.Report {
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		r.o.Logger.LogAttrs(ctx, slog.LevelWarn, "the stored public addresses cannot be read: they are asked for again",
-			slog.String("file", reportsName), slog.Int("version", stored.Version), slog.Any("error", err))
+			slog.String("file", r.o.ReportsFile), slog.Int("version", stored.Version), slog.Any("error", err))
 	}
 	return nil
 }

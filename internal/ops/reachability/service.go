@@ -33,9 +33,9 @@ const syncTimeout = time.Second
 type Options struct {
 	Self    id.Node
 	Cluster [16]byte
-	// Dir is the data directory.
-	Dir       string
-	Listeners Listeners
+	// ReportsFile keeps the last reports, from which a node that restarts alone knows what to publish.
+	ReportsFile string
+	Listeners   Listeners
 	// Detect says that public.addresses is not set; otherwise Addresses are its value.
 	Detect    bool
 	Addresses []netip.Addr
