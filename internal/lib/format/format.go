@@ -47,6 +47,10 @@ const (
 	// and what restore drills and key rotation store. docs/formats/fields.txt lists the fields.
 	Five
 
+	// Six adds what keeps references valid over time: bucket ids that survive a restore, members' mount names, the
+	// history generation and the confirmed time. docs/formats/fields.txt lists the fields.
+	Six
+
 	// next is one more than the newest.
 	next
 )
