@@ -51,7 +51,7 @@ var house = []tier{
 		name: "services",
 		packages: "web/site web/hostname files identity/people mail/mailbox mail/mta calendar association ops/backup " +
 			"ops/alert dns/dnszone dns/dnsprovider identity/audit identity/notify netx/webpush mail/lists identity/applogin " +
-			"apps/keyspace apps/clusterca apps/lease apps/postgres apps/runner apps/volume",
+			"apps/keyspace apps/clusterca apps/lease apps/postgres apps/runner apps/volume identity/userdata",
 		callsStore: true,
 	},
 	{name: "the store", packages: "store"},

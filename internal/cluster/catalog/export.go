@@ -69,7 +69,7 @@ func (v View) unsealed(table byte, name string, value []byte) ([]byte, error) {
 		m.Secret = secret
 		return encode(&m), err
 	case tableSettings:
-		if !isSecretSetting(name) {
+		if !IsSecretSetting(name) {
 			return value, nil
 		}
 		var m catalogpb.Setting

@@ -49,10 +49,12 @@ const AlertSettings = "secret/alert/"
 // PostgresSettings begins the names of settings that describe PostgreSQL clusters, with their passwords.
 const PostgresSettings = "secret/postgres/"
 
-// secretSettings begin the names of settings whose values are secret.
+// secretSettings begin the names of settings whose values are sealed. Every release reads the catalog and backups by
+// this rule, so it is part of the stored format and never grows: a new secret goes below "secret/".
 var secretSettings = []string{"session-key", "webhook/", "backup/schedule", "secret/"}
 
-func isSecretSetting(name string) bool {
+// IsSecretSetting reports whether a setting is stored sealed.
+func IsSecretSetting(name string) bool {
 	for _, s := range secretSettings {
 		if strings.HasPrefix(name, s) {
 			return true
@@ -117,7 +119,7 @@ func (c *Client) conceal(cmd *catalogpb.Command) {
 			c.conceal(change)
 		}
 	case *catalogpb.Command_SetSetting:
-		if s := m.SetSetting; s.Value != nil && isSecretSetting(s.GetName()) {
+		if s := m.SetSetting; s.Value != nil && IsSecretSetting(s.GetName()) {
 			s.Value = []byte(hide(string(s.GetValue()), settingPlace(s.GetName())))
 		}
 	}

@@ -303,7 +303,7 @@ func (v View) EachRevision(prefix string, visit func(name string, revision uint6
 }
 
 func (v View) revealedSetting(s Setting, err error) (Setting, error) {
-	if err != nil || !isSecretSetting(s.Name) {
+	if err != nil || !IsSecretSetting(s.Name) {
 		return s, err
 	}
 	plain, err := v.open(string(s.Value), settingPlace(s.Name))

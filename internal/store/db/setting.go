@@ -104,16 +104,31 @@ func (s Setting[T]) Change(key string, value *T, revision uint64) catalog.Settin
 	return change
 }
 
-// Set writes a setting unconditionally. A nil value deletes the setting.
-func (s Setting[T]) Set(ctx context.Context, c Catalog, key string, value *T) error {
+// Overwrite is Change without a condition.
+func (s Setting[T]) Overwrite(key string, value *T) catalog.SettingChange {
 	change := s.Change(key, value, 0)
 	change.Expected = nil
-	return writeSetting(ctx, c, change)
+	return change
+}
+
+// Swap writes a setting that still has the revision, and returns the new one. A nil value deletes the setting. Another
+// revision is catalog.ErrConflict.
+func (s Setting[T]) Swap(ctx context.Context, c Catalog, key string, value *T, revision uint64) (uint64, error) {
+	next, err := c.SetSetting(ctx, s.Change(key, value, revision))
+	if err != nil {
+		return 0, fmt.Errorf("write setting %s: %w", s.Prefix+key, err)
+	}
+	return next, nil
+}
+
+// Set writes a setting unconditionally. A nil value deletes the setting.
+func (s Setting[T]) Set(ctx context.Context, c Catalog, key string, value *T) error {
+	return WriteSetting(ctx, c, s.Overwrite(key, value))
 }
 
 // Create writes a new setting, or fails with ErrExists.
 func (s Setting[T]) Create(ctx context.Context, c Catalog, key string, value *T) error {
-	err := writeSetting(ctx, c, s.Change(key, value, 0))
+	err := WriteSetting(ctx, c, s.Change(key, value, 0))
 	if errors.Is(err, catalog.ErrConflict) {
 		return ErrExists
 	}
@@ -132,7 +147,8 @@ func (s Setting[T]) GetOrCreate(ctx context.Context, c Catalog, key string, init
 	})
 }
 
-func writeSetting(ctx context.Context, c Catalog, change catalog.SettingChange) error {
+// WriteSetting applies the result of Setting.Change or Setting.Overwrite. A failed condition is catalog.ErrConflict.
+func WriteSetting(ctx context.Context, c Catalog, change catalog.SettingChange) error {
 	if _, err := c.SetSetting(ctx, change); err != nil {
 		return fmt.Errorf("write setting %s: %w", change.Name, err)
 	}
@@ -162,7 +178,7 @@ func (s Setting[T]) Upsert(
 		if err != nil || sameData(data, old.data) {
 			return false, err
 		}
-		err = writeSetting(ctx, c, catalog.SettingChange{Name: old.key, Value: data, Expected: &old.revision})
+		err = WriteSetting(ctx, c, catalog.SettingChange{Name: old.key, Value: data, Expected: &old.revision})
 		return errors.Is(err, catalog.ErrConflict), err
 	})
 	if err != nil {
@@ -178,7 +194,7 @@ func (s Setting[T]) Drain(ctx context.Context, c Catalog, v catalog.View, delive
 		if err := deliver(row); err != nil {
 			return err
 		}
-		if err := writeSetting(ctx, c, s.Change(row.Key, nil, row.Revision)); !errors.Is(err, catalog.ErrConflict) {
+		if err := WriteSetting(ctx, c, s.Change(row.Key, nil, row.Revision)); !errors.Is(err, catalog.ErrConflict) {
 			return err
 		}
 		return nil
