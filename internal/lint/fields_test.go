@@ -23,8 +23,8 @@ var addFields = flag.Bool("add-fields", false, "list new fields in docs/formats/
 const (
 	fieldsFile = "docs/formats/fields.txt"
 	// releasedFormat is that of the last release, and releasedFields the digest of its lines in fieldsFile.
-	releasedFormat = format.Four
-	releasedFields = "61fc6fcb97a1826f"
+	releasedFormat = format.Five
+	releasedFields = "36378b28168b4938"
 )
 
 // isStoring reports whether a package may keep its types in the catalog, a bucket, a backup or the data directory, or

@@ -61,8 +61,8 @@ func checkNoRestore(v catalog.View) error {
 // ServicePrefix begins the names of service buckets.
 const ServicePrefix = catalog.SystemBucket + "service-"
 
-// RestoredDocument is one of a service bucket. It gets a new content whenever the bucket comes from a backup: the
-// service's clients may have seen a later state then.
+// RestoredDocument stands in for the history generation before format 6: a restore or a recovery then gives this
+// document of each service bucket a new content. See HistoryMark.
 const RestoredDocument = "restored"
 
 // IsServiceBucket tells whether a name is that of a service bucket.

@@ -58,6 +58,8 @@ func narrows(cmd *catalogpb.Command) bool {
 	case *catalogpb.Command_CreateAccount, *catalogpb.Command_CreateUser, *catalogpb.Command_CreateKey,
 		*catalogpb.Command_CreateBucket, *catalogpb.Command_Ensure:
 		return false // only more is there: who does not know it asks
+	case *catalogpb.Command_RaiseGeneration:
+		return false // it takes no right away, and a recovery raises it before the index groups are reachable
 	case *catalogpb.Command_DeleteBucket:
 		return false // the index groups themselves refuse what concerns a deleted bucket
 	case *catalogpb.Command_ChooseCopies:

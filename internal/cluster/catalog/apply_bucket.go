@@ -34,7 +34,7 @@ func (t *tx) createBucket(c *catalogpb.CreateBucket) (*catalogpb.Result, error) 
 	if err := check(c.GetName()); err != nil {
 		return nil, err
 	}
-	b, existed, err := t.newBucket(c.GetName(), c.GetRegion(), a.ID)
+	b, existed, err := t.newBucket(c.GetName(), c.GetRegion(), a.ID, id.Bucket(c.GetId()))
 	if err != nil {
 		return nil, err
 	}
@@ -47,8 +47,9 @@ func (t *tx) createBucket(c *catalogpb.CreateBucket) (*catalogpb.Result, error) 
 	return &catalogpb.Result{Existed: existed, Bucket: toBucket(b)}, nil
 }
 
-// newBucket sets the records of a bucket, or finds the account's own bucket of that name.
-func (t *tx) newBucket(name, region string, account id.Account) (b Bucket, existed bool, err error) {
+// newBucket sets the records of a bucket, or finds the account's own bucket of that name. wanted is the id of a
+// restored bucket, or 0.
+func (t *tx) newBucket(name, region string, account id.Account, wanted id.Bucket) (b Bucket, existed bool, err error) {
 	if err := validText("region", region); err != nil {
 		return b, false, err
 	}
@@ -61,7 +62,7 @@ func (t *tx) newBucket(name, region string, account id.Account) (b Bucket, exist
 	if err := t.checkAliasIsFree(Alias{Name: name}); err != nil {
 		return b, false, err
 	}
-	last, err := t.counter(t.counterKey(counterBucket))
+	bucketID, err := t.takeBucketID(wanted)
 	if err != nil {
 		return b, false, err
 	}
@@ -70,11 +71,10 @@ func (t *tx) newBucket(name, region string, account id.Account) (b Bucket, exist
 		return b, false, err
 	}
 	b = Bucket{
-		ID: id.Bucket(last + 1), Name: name, Account: account, Created: t.now, Region: region,
+		ID: bucketID, Name: name, Account: account, Created: t.now, Region: region,
 		Ranges: []KeyRange{{Group: group}},
 	}
 	ref := &catalogpb.Reference{Version: recordVersion, Bucket: uint64(b.ID)}
-	t.setCounter(t.counterKey(counterBucket), uint64(b.ID))
 	t.set(t.bucketKey(b.ID), toBucket(b))
 	t.set(t.bucketNameKey(name), ref)
 	t.set(t.accountBucketKey(account, name), ref)

@@ -51,6 +51,9 @@ func (t *tx) init(c *catalogpb.Init) (*catalogpb.Result, error) {
 		return nil, err
 	}
 	first.Name = ""
+	if c.GetLastBucket() > 0 {
+		t.setCounter(t.counterKey(counterBucket), c.GetLastBucket())
+	}
 	t.set(t.key(tableCluster), toCluster(cluster))
 	t.set(t.nodeKey(first.ID), toNode(first))
 	t.setGroup(newGroup(id.SystemGroup, first.ID))

@@ -46,7 +46,7 @@ func (t *tx) ensure(c *catalogpb.Ensure) (*catalogpb.Result, error) {
 		if err := ValidBucketName(c.GetBucket()); err != nil {
 			return nil, err
 		}
-		if _, _, err := t.newBucket(c.GetBucket(), "", k.Account); err != nil {
+		if _, _, err := t.newBucket(c.GetBucket(), "", k.Account, 0); err != nil {
 			return nil, err
 		}
 	}

@@ -18,6 +18,8 @@ type InitOptions struct {
 	Partitions  int    // default 256
 	Copies      int    // default 3
 	Format      uint32 // default format.Current
+	// LastBucket is the id above which those of buckets begin: see RandomBucketBase. It is ignored before format 6.
+	LastBucket id.Bucket
 }
 
 func (o InitOptions) withDefaults() InitOptions {
@@ -33,6 +35,9 @@ func (o InitOptions) withDefaults() InitOptions {
 	if o.Format == 0 {
 		o.Format = format.Current
 	}
+	if o.Format < format.Six {
+		o.LastBucket = 0
+	}
 	if o.First.Format == 0 {
 		o.First.Format = o.Format
 	}
@@ -46,7 +51,7 @@ func (c *Client) Init(ctx context.Context, o InitOptions) (Cluster, error) {
 	_, _ = rand.Read(clusterID[:]) // never fails: crypto/rand.Read ends the program instead
 	r, err := c.propose(ctx, &catalogpb.Command{Change: &catalogpb.Command_Init{Init: &catalogpb.Init{
 		ClusterId: clusterID[:], First: toNode(o.First), IndexGroups: uint32(o.IndexGroups),
-		Partitions: uint32(o.Partitions), Copies: uint32(o.Copies), Format: o.Format,
+		Partitions: uint32(o.Partitions), Copies: uint32(o.Copies), Format: o.Format, LastBucket: uint64(o.LastBucket),
 	}}})
 	if err != nil {
 		return Cluster{}, err

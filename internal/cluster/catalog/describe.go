@@ -33,6 +33,8 @@ func newRecord(table byte) record {
 		return new(catalogpb.Cluster)
 	case tableCounters:
 		return new(catalogpb.Counter)
+	case tableGeneration:
+		return new(catalogpb.Generation)
 	case tableLoads:
 		return new(catalogpb.Loads)
 	case tableNodes:

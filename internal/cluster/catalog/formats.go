@@ -45,6 +45,9 @@ var since = format.Table{
 	"add_alias":     format.Five,
 	"remove_alias":  format.Five,
 
+	"transfer_bucket":  format.Six,
+	"raise_generation": format.Six,
+
 	"ensure":      format.One,
 	"set_setting": format.One,
 	"batch":       format.Three,
@@ -57,6 +60,8 @@ var since = format.Table{
 // here.
 func needs(cmd *catalogpb.Command) uint32 {
 	switch u, a := cmd.GetUpdateKey(), cmd.GetUpdateAccount(); {
+	case cmd.GetCreateBucket().GetId() != 0:
+		return format.Six
 	case u != nil && u.ExpectedSecret != nil:
 		return format.Two
 	case cmd.GetCreateAccount().GetLimitBytes() != 0,

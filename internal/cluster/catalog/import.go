@@ -110,11 +110,11 @@ func (c *Client) ImportAccessKey(ctx context.Context, k AccessKey) error {
 }
 
 // ImportBucket makes a bucket again under a name that may be another one, without its documents, grants and limits. It
-// has a new number.
-func (c *Client) ImportBucket(ctx context.Context, b *Bucket, name string) (Bucket, error) {
+// gets the id wanted, which no bucket of this cluster must ever have had, or a new one if that is 0.
+func (c *Client) ImportBucket(ctx context.Context, b *Bucket, name string, wanted id.Bucket) (Bucket, error) {
 	r, err := c.propose(ctx, &catalogpb.Command{TimeMs: millis(b.Created), Change: &catalogpb.Command_CreateBucket{
 		CreateBucket: &catalogpb.CreateBucket{
-			Name: name, Account: b.Account[:], Region: b.Region, System: isSystemBucket(name),
+			Name: name, Account: b.Account[:], Region: b.Region, System: isSystemBucket(name), Id: uint64(wanted),
 		},
 	}})
 	if err != nil {

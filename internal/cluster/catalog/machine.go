@@ -149,6 +149,8 @@ func (t *tx) apply(cmd *catalogpb.Command) (*catalogpb.Result, error) {
 		return t.stageCopies(c.StageCopies)
 	case *catalogpb.Command_Recover:
 		return t.recover(c.Recover)
+	case *catalogpb.Command_RaiseGeneration:
+		return t.raiseGeneration(c.RaiseGeneration)
 	case *catalogpb.Command_CreateAccount:
 		return t.createAccount(c.CreateAccount)
 	case *catalogpb.Command_UpdateAccount:
@@ -187,6 +189,8 @@ func (t *tx) apply(cmd *catalogpb.Command) (*catalogpb.Result, error) {
 		return t.addAlias(c.AddAlias)
 	case *catalogpb.Command_RemoveAlias:
 		return t.removeAlias(c.RemoveAlias)
+	case *catalogpb.Command_TransferBucket:
+		return t.transferBucket(c.TransferBucket)
 	case *catalogpb.Command_Ensure:
 		return t.ensure(c.Ensure)
 	case *catalogpb.Command_SetSetting:

@@ -18,6 +18,7 @@ import (
 const (
 	tableCluster        = 'c' // -> Cluster
 	tableCounters       = 'x' // which -> Counter
+	tableGeneration     = 'h' // -> Generation
 	tableNodes          = 'n' // node -> Node
 	tableGroups         = 'g' // group -> Group
 	tableLoads          = 'l' // -> Loads

@@ -120,7 +120,9 @@ type Bucket struct {
 	// AccountClosed and AccountBytesMax are those of the account; zero in lists.
 	AccountClosed   bool
 	AccountBytesMax int64
-	Limits          Limits
+	// Generation is the cluster's history generation; zero in lists.
+	Generation Generation
+	Limits     Limits
 	// Copies is how many of each block were chosen for this bucket; 0: none were, and there are as many as the
 	// cluster keeps. The layout says how many there are.
 	Copies int

@@ -207,6 +207,10 @@ func (v View) withDocuments(b Bucket, err error) (*Bucket, int, error) {
 		return nil, 0, err
 	}
 	b.AccountClosed, b.AccountBytesMax = a.Closed, a.BytesMax
+	b.Generation, err = v.Generation()
+	if err != nil {
+		return nil, 0, err
+	}
 	size := (len(b.Grants) + 2*len(b.Aliases)) * grantBytes
 	b.Config = make(map[string][]byte)
 	err = v.walk(v.key(tableDocuments, number(uint64(b.ID))), "", "", func(name string, value []byte) (bool, error) {

@@ -21,7 +21,7 @@ func (a *syncApp) restore(name string) {
 	a.Must(a.Parts.EraseBucket(ctx, b))
 	a.name = "bob"
 	a.list("") // an app may look meanwhile
-	restored, err := a.Parts.Catalog.ImportBucket(ctx, b, name)
+	restored, err := a.Parts.Catalog.ImportBucket(ctx, b, name, 0)
 	a.Must(err)
 	for document, content := range b.Config {
 		_, err := a.Parts.Catalog.SetDocument(ctx,

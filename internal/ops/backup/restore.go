@@ -352,7 +352,7 @@ func (r *restore) bucket(ctx context.Context, b *catalog.Bucket, m *backuppb.Buc
 	} else if !errors.Is(err, catalog.ErrNotFound) {
 		return err
 	}
-	made, err := c.ImportBucket(ctx, b, r.provisional(b, name))
+	made, err := c.ImportBucket(ctx, b, r.provisional(b, name), 0)
 	if err != nil {
 		return err
 	}

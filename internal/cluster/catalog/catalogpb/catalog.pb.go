@@ -245,6 +245,67 @@ func (x *Counter) GetValue() uint64 {
 	return 0
 }
 
+// Generation rises when the cluster's history is rewritten. Needs format 6.
+type Generation struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Version       uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
+	Number        uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
+	Nonce         string                 `protobuf:"bytes,3,opt,name=nonce,proto3" json:"nonce,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Generation) Reset() {
+	*x = Generation{}
+	mi := &file_catalog_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Generation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Generation) ProtoMessage() {}
+
+func (x *Generation) ProtoReflect() protoreflect.Message {
+	mi := &file_catalog_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Generation.ProtoReflect.Descriptor instead.
+func (*Generation) Descriptor() ([]byte, []int) {
+	return file_catalog_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Generation) GetVersion() uint32 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *Generation) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *Generation) GetNonce() string {
+	if x != nil {
+		return x.Nonce
+	}
+	return ""
+}
+
 // Loads counts the buckets of each index group, by group. It is one record since the keys of a range that change often
 // are slow to walk.
 type Loads struct {
@@ -257,7 +318,7 @@ type Loads struct {
 
 func (x *Loads) Reset() {
 	*x = Loads{}
-	mi := &file_catalog_proto_msgTypes[2]
+	mi := &file_catalog_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -269,7 +330,7 @@ func (x *Loads) String() string {
 func (*Loads) ProtoMessage() {}
 
 func (x *Loads) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[2]
+	mi := &file_catalog_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -282,7 +343,7 @@ func (x *Loads) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loads.ProtoReflect.Descriptor instead.
 func (*Loads) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{2}
+	return file_catalog_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Loads) GetVersion() uint32 {
@@ -309,7 +370,7 @@ type Load struct {
 
 func (x *Load) Reset() {
 	*x = Load{}
-	mi := &file_catalog_proto_msgTypes[3]
+	mi := &file_catalog_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -321,7 +382,7 @@ func (x *Load) String() string {
 func (*Load) ProtoMessage() {}
 
 func (x *Load) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[3]
+	mi := &file_catalog_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -334,7 +395,7 @@ func (x *Load) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Load.ProtoReflect.Descriptor instead.
 func (*Load) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{3}
+	return file_catalog_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Load) GetGroup() uint32 {
@@ -370,7 +431,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_catalog_proto_msgTypes[4]
+	mi := &file_catalog_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -382,7 +443,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[4]
+	mi := &file_catalog_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -395,7 +456,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{4}
+	return file_catalog_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Node) GetVersion() uint32 {
@@ -487,7 +548,7 @@ type Role struct {
 
 func (x *Role) Reset() {
 	*x = Role{}
-	mi := &file_catalog_proto_msgTypes[5]
+	mi := &file_catalog_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -499,7 +560,7 @@ func (x *Role) String() string {
 func (*Role) ProtoMessage() {}
 
 func (x *Role) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[5]
+	mi := &file_catalog_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -512,7 +573,7 @@ func (x *Role) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Role.ProtoReflect.Descriptor instead.
 func (*Role) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{5}
+	return file_catalog_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Role) GetZone() string {
@@ -548,7 +609,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_catalog_proto_msgTypes[6]
+	mi := &file_catalog_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -560,7 +621,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[6]
+	mi := &file_catalog_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -573,7 +634,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{6}
+	return file_catalog_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Group) GetVersion() uint32 {
@@ -615,7 +676,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_catalog_proto_msgTypes[7]
+	mi := &file_catalog_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -627,7 +688,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[7]
+	mi := &file_catalog_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -640,7 +701,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{7}
+	return file_catalog_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Member) GetReplica() uint64 {
@@ -679,7 +740,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_catalog_proto_msgTypes[8]
+	mi := &file_catalog_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -691,7 +752,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[8]
+	mi := &file_catalog_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -704,7 +765,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{8}
+	return file_catalog_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Account) GetVersion() uint32 {
@@ -776,7 +837,7 @@ type AccessKey struct {
 
 func (x *AccessKey) Reset() {
 	*x = AccessKey{}
-	mi := &file_catalog_proto_msgTypes[9]
+	mi := &file_catalog_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -788,7 +849,7 @@ func (x *AccessKey) String() string {
 func (*AccessKey) ProtoMessage() {}
 
 func (x *AccessKey) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[9]
+	mi := &file_catalog_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -801,7 +862,7 @@ func (x *AccessKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessKey.ProtoReflect.Descriptor instead.
 func (*AccessKey) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{9}
+	return file_catalog_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *AccessKey) GetVersion() uint32 {
@@ -902,7 +963,7 @@ type User struct {
 
 func (x *User) Reset() {
 	*x = User{}
-	mi := &file_catalog_proto_msgTypes[10]
+	mi := &file_catalog_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -914,7 +975,7 @@ func (x *User) String() string {
 func (*User) ProtoMessage() {}
 
 func (x *User) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[10]
+	mi := &file_catalog_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -927,7 +988,7 @@ func (x *User) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use User.ProtoReflect.Descriptor instead.
 func (*User) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{10}
+	return file_catalog_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *User) GetVersion() uint32 {
@@ -982,7 +1043,7 @@ type UserPolicy struct {
 
 func (x *UserPolicy) Reset() {
 	*x = UserPolicy{}
-	mi := &file_catalog_proto_msgTypes[11]
+	mi := &file_catalog_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -994,7 +1055,7 @@ func (x *UserPolicy) String() string {
 func (*UserPolicy) ProtoMessage() {}
 
 func (x *UserPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[11]
+	mi := &file_catalog_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1007,7 +1068,7 @@ func (x *UserPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserPolicy.ProtoReflect.Descriptor instead.
 func (*UserPolicy) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{11}
+	return file_catalog_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *UserPolicy) GetName() string {
@@ -1034,7 +1095,7 @@ type ScopeGrant struct {
 
 func (x *ScopeGrant) Reset() {
 	*x = ScopeGrant{}
-	mi := &file_catalog_proto_msgTypes[12]
+	mi := &file_catalog_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1046,7 +1107,7 @@ func (x *ScopeGrant) String() string {
 func (*ScopeGrant) ProtoMessage() {}
 
 func (x *ScopeGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[12]
+	mi := &file_catalog_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1059,7 +1120,7 @@ func (x *ScopeGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScopeGrant.ProtoReflect.Descriptor instead.
 func (*ScopeGrant) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{12}
+	return file_catalog_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ScopeGrant) GetBucket() uint64 {
@@ -1096,7 +1157,7 @@ type Bucket struct {
 
 func (x *Bucket) Reset() {
 	*x = Bucket{}
-	mi := &file_catalog_proto_msgTypes[13]
+	mi := &file_catalog_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1108,7 +1169,7 @@ func (x *Bucket) String() string {
 func (*Bucket) ProtoMessage() {}
 
 func (x *Bucket) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[13]
+	mi := &file_catalog_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1121,7 +1182,7 @@ func (x *Bucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bucket.ProtoReflect.Descriptor instead.
 func (*Bucket) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{13}
+	return file_catalog_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Bucket) GetVersion() uint32 {
@@ -1218,7 +1279,7 @@ type Alias struct {
 
 func (x *Alias) Reset() {
 	*x = Alias{}
-	mi := &file_catalog_proto_msgTypes[14]
+	mi := &file_catalog_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1230,7 +1291,7 @@ func (x *Alias) String() string {
 func (*Alias) ProtoMessage() {}
 
 func (x *Alias) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[14]
+	mi := &file_catalog_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1243,7 +1304,7 @@ func (x *Alias) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Alias.ProtoReflect.Descriptor instead.
 func (*Alias) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{14}
+	return file_catalog_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Alias) GetName() string {
@@ -1270,7 +1331,7 @@ type KeyRange struct {
 
 func (x *KeyRange) Reset() {
 	*x = KeyRange{}
-	mi := &file_catalog_proto_msgTypes[15]
+	mi := &file_catalog_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1282,7 +1343,7 @@ func (x *KeyRange) String() string {
 func (*KeyRange) ProtoMessage() {}
 
 func (x *KeyRange) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[15]
+	mi := &file_catalog_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1295,7 +1356,7 @@ func (x *KeyRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRange.ProtoReflect.Descriptor instead.
 func (*KeyRange) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{15}
+	return file_catalog_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *KeyRange) GetFrom() []byte {
@@ -1322,7 +1383,7 @@ type KeyGrant struct {
 
 func (x *KeyGrant) Reset() {
 	*x = KeyGrant{}
-	mi := &file_catalog_proto_msgTypes[16]
+	mi := &file_catalog_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1334,7 +1395,7 @@ func (x *KeyGrant) String() string {
 func (*KeyGrant) ProtoMessage() {}
 
 func (x *KeyGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[16]
+	mi := &file_catalog_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1347,7 +1408,7 @@ func (x *KeyGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyGrant.ProtoReflect.Descriptor instead.
 func (*KeyGrant) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{16}
+	return file_catalog_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *KeyGrant) GetKey() string {
@@ -1376,7 +1437,7 @@ type Reference struct {
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_catalog_proto_msgTypes[17]
+	mi := &file_catalog_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1388,7 +1449,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[17]
+	mi := &file_catalog_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1401,7 +1462,7 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{17}
+	return file_catalog_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Reference) GetVersion() uint32 {
@@ -1435,7 +1496,7 @@ type Document struct {
 
 func (x *Document) Reset() {
 	*x = Document{}
-	mi := &file_catalog_proto_msgTypes[18]
+	mi := &file_catalog_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1447,7 +1508,7 @@ func (x *Document) String() string {
 func (*Document) ProtoMessage() {}
 
 func (x *Document) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[18]
+	mi := &file_catalog_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1460,7 +1521,7 @@ func (x *Document) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Document.ProtoReflect.Descriptor instead.
 func (*Document) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{18}
+	return file_catalog_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Document) GetVersion() uint32 {
@@ -1488,7 +1549,7 @@ type Setting struct {
 
 func (x *Setting) Reset() {
 	*x = Setting{}
-	mi := &file_catalog_proto_msgTypes[19]
+	mi := &file_catalog_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1500,7 +1561,7 @@ func (x *Setting) String() string {
 func (*Setting) ProtoMessage() {}
 
 func (x *Setting) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[19]
+	mi := &file_catalog_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1513,7 +1574,7 @@ func (x *Setting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Setting.ProtoReflect.Descriptor instead.
 func (*Setting) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{19}
+	return file_catalog_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Setting) GetVersion() uint32 {
@@ -1560,7 +1621,7 @@ type Layout struct {
 
 func (x *Layout) Reset() {
 	*x = Layout{}
-	mi := &file_catalog_proto_msgTypes[20]
+	mi := &file_catalog_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1572,7 +1633,7 @@ func (x *Layout) String() string {
 func (*Layout) ProtoMessage() {}
 
 func (x *Layout) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[20]
+	mi := &file_catalog_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1585,7 +1646,7 @@ func (x *Layout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Layout.ProtoReflect.Descriptor instead.
 func (*Layout) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{20}
+	return file_catalog_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Layout) GetVersion() uint32 {
@@ -1668,7 +1729,7 @@ type BucketCopies struct {
 
 func (x *BucketCopies) Reset() {
 	*x = BucketCopies{}
-	mi := &file_catalog_proto_msgTypes[21]
+	mi := &file_catalog_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1680,7 +1741,7 @@ func (x *BucketCopies) String() string {
 func (*BucketCopies) ProtoMessage() {}
 
 func (x *BucketCopies) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[21]
+	mi := &file_catalog_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1693,7 +1754,7 @@ func (x *BucketCopies) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BucketCopies.ProtoReflect.Descriptor instead.
 func (*BucketCopies) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{21}
+	return file_catalog_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *BucketCopies) GetBucket() uint64 {
@@ -1720,7 +1781,7 @@ type Former struct {
 
 func (x *Former) Reset() {
 	*x = Former{}
-	mi := &file_catalog_proto_msgTypes[22]
+	mi := &file_catalog_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1732,7 +1793,7 @@ func (x *Former) String() string {
 func (*Former) ProtoMessage() {}
 
 func (x *Former) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[22]
+	mi := &file_catalog_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1745,7 +1806,7 @@ func (x *Former) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Former.ProtoReflect.Descriptor instead.
 func (*Former) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{22}
+	return file_catalog_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Former) GetNode() []byte {
@@ -1783,6 +1844,7 @@ type Command struct {
 	//	*Command_Recover
 	//	*Command_NameNode
 	//	*Command_StageCopies
+	//	*Command_RaiseGeneration
 	//	*Command_CreateAccount
 	//	*Command_UpdateAccount
 	//	*Command_DeleteAccount
@@ -1802,6 +1864,7 @@ type Command struct {
 	//	*Command_ChooseCopies
 	//	*Command_AddAlias
 	//	*Command_RemoveAlias
+	//	*Command_TransferBucket
 	//	*Command_Ensure
 	//	*Command_SetSetting
 	//	*Command_Batch
@@ -1815,7 +1878,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_catalog_proto_msgTypes[23]
+	mi := &file_catalog_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1827,7 +1890,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[23]
+	mi := &file_catalog_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1840,7 +1903,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{23}
+	return file_catalog_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Command) GetVersion() uint32 {
@@ -1994,6 +2057,15 @@ func (x *Command) GetStageCopies() *StageCopies {
 	if x != nil {
 		if x, ok := x.Change.(*Command_StageCopies); ok {
 			return x.StageCopies
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRaiseGeneration() *RaiseGeneration {
+	if x != nil {
+		if x, ok := x.Change.(*Command_RaiseGeneration); ok {
+			return x.RaiseGeneration
 		}
 	}
 	return nil
@@ -2170,6 +2242,15 @@ func (x *Command) GetRemoveAlias() *ChangeAlias {
 	return nil
 }
 
+func (x *Command) GetTransferBucket() *TransferBucket {
+	if x != nil {
+		if x, ok := x.Change.(*Command_TransferBucket); ok {
+			return x.TransferBucket
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetEnsure() *Ensure {
 	if x != nil {
 		if x, ok := x.Change.(*Command_Ensure); ok {
@@ -2286,6 +2367,10 @@ type Command_StageCopies struct {
 	StageCopies *StageCopies `protobuf:"bytes,24,opt,name=stage_copies,json=stageCopies,proto3,oneof"`
 }
 
+type Command_RaiseGeneration struct {
+	RaiseGeneration *RaiseGeneration `protobuf:"bytes,25,opt,name=raise_generation,json=raiseGeneration,proto3,oneof"`
+}
+
 type Command_CreateAccount struct {
 	CreateAccount *CreateAccount `protobuf:"bytes,30,opt,name=create_account,json=createAccount,proto3,oneof"`
 }
@@ -2362,6 +2447,10 @@ type Command_RemoveAlias struct {
 	RemoveAlias *ChangeAlias `protobuf:"bytes,64,opt,name=remove_alias,json=removeAlias,proto3,oneof"`
 }
 
+type Command_TransferBucket struct {
+	TransferBucket *TransferBucket `protobuf:"bytes,65,opt,name=transfer_bucket,json=transferBucket,proto3,oneof"`
+}
+
 type Command_Ensure struct {
 	Ensure *Ensure `protobuf:"bytes,60,opt,name=ensure,proto3,oneof"`
 }
@@ -2412,6 +2501,8 @@ func (*Command_NameNode) isCommand_Change() {}
 
 func (*Command_StageCopies) isCommand_Change() {}
 
+func (*Command_RaiseGeneration) isCommand_Change() {}
+
 func (*Command_CreateAccount) isCommand_Change() {}
 
 func (*Command_UpdateAccount) isCommand_Change() {}
@@ -2450,6 +2541,8 @@ func (*Command_AddAlias) isCommand_Change() {}
 
 func (*Command_RemoveAlias) isCommand_Change() {}
 
+func (*Command_TransferBucket) isCommand_Change() {}
+
 func (*Command_Ensure) isCommand_Change() {}
 
 func (*Command_SetSetting) isCommand_Change() {}
@@ -2469,7 +2562,7 @@ type Announce struct {
 
 func (x *Announce) Reset() {
 	*x = Announce{}
-	mi := &file_catalog_proto_msgTypes[24]
+	mi := &file_catalog_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2481,7 +2574,7 @@ func (x *Announce) String() string {
 func (*Announce) ProtoMessage() {}
 
 func (x *Announce) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[24]
+	mi := &file_catalog_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2494,7 +2587,7 @@ func (x *Announce) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Announce.ProtoReflect.Descriptor instead.
 func (*Announce) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{24}
+	return file_catalog_proto_rawDescGZIP(), []int{25}
 }
 
 // Withdraw takes announcements back whose changes did not come.
@@ -2507,7 +2600,7 @@ type Withdraw struct {
 
 func (x *Withdraw) Reset() {
 	*x = Withdraw{}
-	mi := &file_catalog_proto_msgTypes[25]
+	mi := &file_catalog_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2519,7 +2612,7 @@ func (x *Withdraw) String() string {
 func (*Withdraw) ProtoMessage() {}
 
 func (x *Withdraw) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[25]
+	mi := &file_catalog_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2532,7 +2625,7 @@ func (x *Withdraw) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Withdraw.ProtoReflect.Descriptor instead.
 func (*Withdraw) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{25}
+	return file_catalog_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Withdraw) GetAnnounced() []uint64 {
@@ -2550,13 +2643,14 @@ type Init struct {
 	Partitions    uint32                 `protobuf:"varint,4,opt,name=partitions,proto3" json:"partitions,omitempty"`
 	Copies        uint32                 `protobuf:"varint,5,opt,name=copies,proto3" json:"copies,omitempty"`
 	Format        uint32                 `protobuf:"varint,6,opt,name=format,proto3" json:"format,omitempty"`
+	LastBucket    uint64                 `protobuf:"varint,7,opt,name=last_bucket,json=lastBucket,proto3" json:"last_bucket,omitempty"` // bucket ids begin above it. Needs format 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Init) Reset() {
 	*x = Init{}
-	mi := &file_catalog_proto_msgTypes[26]
+	mi := &file_catalog_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2568,7 +2662,7 @@ func (x *Init) String() string {
 func (*Init) ProtoMessage() {}
 
 func (x *Init) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[26]
+	mi := &file_catalog_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2581,7 +2675,7 @@ func (x *Init) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Init.ProtoReflect.Descriptor instead.
 func (*Init) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{26}
+	return file_catalog_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Init) GetClusterId() []byte {
@@ -2626,6 +2720,81 @@ func (x *Init) GetFormat() uint32 {
 	return 0
 }
 
+func (x *Init) GetLastBucket() uint64 {
+	if x != nil {
+		return x.LastBucket
+	}
+	return 0
+}
+
+type RaiseGeneration struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Nonce          string                 `protobuf:"bytes,1,opt,name=nonce,proto3" json:"nonce,omitempty"`                                          // the present generation's nonce again is a repetition
+	Above          uint64                 `protobuf:"varint,2,opt,name=above,proto3" json:"above,omitempty"`                                         // the new number is above this one too
+	LastBucket     uint64                 `protobuf:"varint,3,opt,name=last_bucket,json=lastBucket,proto3" json:"last_bucket,omitempty"`             // bucket ids up to this one count as given
+	SkippedBuckets uint32                 `protobuf:"varint,4,opt,name=skipped_buckets,json=skippedBuckets,proto3" json:"skipped_buckets,omitempty"` // and so do this many more
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *RaiseGeneration) Reset() {
+	*x = RaiseGeneration{}
+	mi := &file_catalog_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RaiseGeneration) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RaiseGeneration) ProtoMessage() {}
+
+func (x *RaiseGeneration) ProtoReflect() protoreflect.Message {
+	mi := &file_catalog_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RaiseGeneration.ProtoReflect.Descriptor instead.
+func (*RaiseGeneration) Descriptor() ([]byte, []int) {
+	return file_catalog_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *RaiseGeneration) GetNonce() string {
+	if x != nil {
+		return x.Nonce
+	}
+	return ""
+}
+
+func (x *RaiseGeneration) GetAbove() uint64 {
+	if x != nil {
+		return x.Above
+	}
+	return 0
+}
+
+func (x *RaiseGeneration) GetLastBucket() uint64 {
+	if x != nil {
+		return x.LastBucket
+	}
+	return 0
+}
+
+func (x *RaiseGeneration) GetSkippedBuckets() uint32 {
+	if x != nil {
+		return x.SkippedBuckets
+	}
+	return 0
+}
+
 type RaiseFormat struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Format        uint32                 `protobuf:"varint,1,opt,name=format,proto3" json:"format,omitempty"`
@@ -2635,7 +2804,7 @@ type RaiseFormat struct {
 
 func (x *RaiseFormat) Reset() {
 	*x = RaiseFormat{}
-	mi := &file_catalog_proto_msgTypes[27]
+	mi := &file_catalog_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2647,7 +2816,7 @@ func (x *RaiseFormat) String() string {
 func (*RaiseFormat) ProtoMessage() {}
 
 func (x *RaiseFormat) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[27]
+	mi := &file_catalog_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2660,7 +2829,7 @@ func (x *RaiseFormat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseFormat.ProtoReflect.Descriptor instead.
 func (*RaiseFormat) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{27}
+	return file_catalog_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RaiseFormat) GetFormat() uint32 {
@@ -2679,7 +2848,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_catalog_proto_msgTypes[28]
+	mi := &file_catalog_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2691,7 +2860,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[28]
+	mi := &file_catalog_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2704,7 +2873,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{28}
+	return file_catalog_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *PutNode) GetNode() *Node {
@@ -2725,7 +2894,7 @@ type NameNode struct {
 
 func (x *NameNode) Reset() {
 	*x = NameNode{}
-	mi := &file_catalog_proto_msgTypes[29]
+	mi := &file_catalog_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2737,7 +2906,7 @@ func (x *NameNode) String() string {
 func (*NameNode) ProtoMessage() {}
 
 func (x *NameNode) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[29]
+	mi := &file_catalog_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2750,7 +2919,7 @@ func (x *NameNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameNode.ProtoReflect.Descriptor instead.
 func (*NameNode) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{29}
+	return file_catalog_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *NameNode) GetId() []byte {
@@ -2789,7 +2958,7 @@ type Recover struct {
 
 func (x *Recover) Reset() {
 	*x = Recover{}
-	mi := &file_catalog_proto_msgTypes[30]
+	mi := &file_catalog_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2801,7 +2970,7 @@ func (x *Recover) String() string {
 func (*Recover) ProtoMessage() {}
 
 func (x *Recover) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[30]
+	mi := &file_catalog_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2814,7 +2983,7 @@ func (x *Recover) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recover.ProtoReflect.Descriptor instead.
 func (*Recover) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{30}
+	return file_catalog_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Recover) GetLost() [][]byte {
@@ -2855,7 +3024,7 @@ type GroupMember struct {
 
 func (x *GroupMember) Reset() {
 	*x = GroupMember{}
-	mi := &file_catalog_proto_msgTypes[31]
+	mi := &file_catalog_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2867,7 +3036,7 @@ func (x *GroupMember) String() string {
 func (*GroupMember) ProtoMessage() {}
 
 func (x *GroupMember) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[31]
+	mi := &file_catalog_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2880,7 +3049,7 @@ func (x *GroupMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMember.ProtoReflect.Descriptor instead.
 func (*GroupMember) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{31}
+	return file_catalog_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *GroupMember) GetGroup() uint32 {
@@ -2915,7 +3084,7 @@ type UpdateNode struct {
 
 func (x *UpdateNode) Reset() {
 	*x = UpdateNode{}
-	mi := &file_catalog_proto_msgTypes[32]
+	mi := &file_catalog_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2927,7 +3096,7 @@ func (x *UpdateNode) String() string {
 func (*UpdateNode) ProtoMessage() {}
 
 func (x *UpdateNode) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[32]
+	mi := &file_catalog_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2940,7 +3109,7 @@ func (x *UpdateNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNode.ProtoReflect.Descriptor instead.
 func (*UpdateNode) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{32}
+	return file_catalog_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *UpdateNode) GetId() []byte {
@@ -3022,7 +3191,7 @@ type Strings struct {
 
 func (x *Strings) Reset() {
 	*x = Strings{}
-	mi := &file_catalog_proto_msgTypes[33]
+	mi := &file_catalog_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3034,7 +3203,7 @@ func (x *Strings) String() string {
 func (*Strings) ProtoMessage() {}
 
 func (x *Strings) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[33]
+	mi := &file_catalog_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3047,7 +3216,7 @@ func (x *Strings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Strings.ProtoReflect.Descriptor instead.
 func (*Strings) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{33}
+	return file_catalog_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Strings) GetValues() []string {
@@ -3066,7 +3235,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_catalog_proto_msgTypes[34]
+	mi := &file_catalog_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3078,7 +3247,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[34]
+	mi := &file_catalog_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3091,7 +3260,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{34}
+	return file_catalog_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RemoveNode) GetId() []byte {
@@ -3110,7 +3279,7 @@ type CreateGroup struct {
 
 func (x *CreateGroup) Reset() {
 	*x = CreateGroup{}
-	mi := &file_catalog_proto_msgTypes[35]
+	mi := &file_catalog_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3122,7 +3291,7 @@ func (x *CreateGroup) String() string {
 func (*CreateGroup) ProtoMessage() {}
 
 func (x *CreateGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[35]
+	mi := &file_catalog_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3135,7 +3304,7 @@ func (x *CreateGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGroup.ProtoReflect.Descriptor instead.
 func (*CreateGroup) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{35}
+	return file_catalog_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CreateGroup) GetNodes() [][]byte {
@@ -3156,7 +3325,7 @@ type AddMember struct {
 
 func (x *AddMember) Reset() {
 	*x = AddMember{}
-	mi := &file_catalog_proto_msgTypes[36]
+	mi := &file_catalog_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3168,7 +3337,7 @@ func (x *AddMember) String() string {
 func (*AddMember) ProtoMessage() {}
 
 func (x *AddMember) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[36]
+	mi := &file_catalog_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3181,7 +3350,7 @@ func (x *AddMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMember.ProtoReflect.Descriptor instead.
 func (*AddMember) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{36}
+	return file_catalog_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *AddMember) GetGroup() uint32 {
@@ -3217,7 +3386,7 @@ type PromoteMember struct {
 
 func (x *PromoteMember) Reset() {
 	*x = PromoteMember{}
-	mi := &file_catalog_proto_msgTypes[37]
+	mi := &file_catalog_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3229,7 +3398,7 @@ func (x *PromoteMember) String() string {
 func (*PromoteMember) ProtoMessage() {}
 
 func (x *PromoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[37]
+	mi := &file_catalog_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3242,7 +3411,7 @@ func (x *PromoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteMember.ProtoReflect.Descriptor instead.
 func (*PromoteMember) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{37}
+	return file_catalog_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PromoteMember) GetGroup() uint32 {
@@ -3276,7 +3445,7 @@ type RemoveMember struct {
 
 func (x *RemoveMember) Reset() {
 	*x = RemoveMember{}
-	mi := &file_catalog_proto_msgTypes[38]
+	mi := &file_catalog_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3288,7 +3457,7 @@ func (x *RemoveMember) String() string {
 func (*RemoveMember) ProtoMessage() {}
 
 func (x *RemoveMember) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[38]
+	mi := &file_catalog_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3301,7 +3470,7 @@ func (x *RemoveMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMember.ProtoReflect.Descriptor instead.
 func (*RemoveMember) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{38}
+	return file_catalog_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RemoveMember) GetGroup() uint32 {
@@ -3328,7 +3497,7 @@ type SetLayout struct {
 
 func (x *SetLayout) Reset() {
 	*x = SetLayout{}
-	mi := &file_catalog_proto_msgTypes[39]
+	mi := &file_catalog_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3340,7 +3509,7 @@ func (x *SetLayout) String() string {
 func (*SetLayout) ProtoMessage() {}
 
 func (x *SetLayout) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[39]
+	mi := &file_catalog_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3353,7 +3522,7 @@ func (x *SetLayout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLayout.ProtoReflect.Descriptor instead.
 func (*SetLayout) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{39}
+	return file_catalog_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SetLayout) GetLayout() *Layout {
@@ -3380,7 +3549,7 @@ type NodeRole struct {
 
 func (x *NodeRole) Reset() {
 	*x = NodeRole{}
-	mi := &file_catalog_proto_msgTypes[40]
+	mi := &file_catalog_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3392,7 +3561,7 @@ func (x *NodeRole) String() string {
 func (*NodeRole) ProtoMessage() {}
 
 func (x *NodeRole) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[40]
+	mi := &file_catalog_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3405,7 +3574,7 @@ func (x *NodeRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRole.ProtoReflect.Descriptor instead.
 func (*NodeRole) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{40}
+	return file_catalog_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *NodeRole) GetNode() []byte {
@@ -3431,7 +3600,7 @@ type RetireLayouts struct {
 
 func (x *RetireLayouts) Reset() {
 	*x = RetireLayouts{}
-	mi := &file_catalog_proto_msgTypes[41]
+	mi := &file_catalog_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3443,7 +3612,7 @@ func (x *RetireLayouts) String() string {
 func (*RetireLayouts) ProtoMessage() {}
 
 func (x *RetireLayouts) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[41]
+	mi := &file_catalog_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3456,7 +3625,7 @@ func (x *RetireLayouts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireLayouts.ProtoReflect.Descriptor instead.
 func (*RetireLayouts) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{41}
+	return file_catalog_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RetireLayouts) GetBefore() uint64 {
@@ -3478,7 +3647,7 @@ type ProveLayout struct {
 
 func (x *ProveLayout) Reset() {
 	*x = ProveLayout{}
-	mi := &file_catalog_proto_msgTypes[42]
+	mi := &file_catalog_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3490,7 +3659,7 @@ func (x *ProveLayout) String() string {
 func (*ProveLayout) ProtoMessage() {}
 
 func (x *ProveLayout) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[42]
+	mi := &file_catalog_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3503,7 +3672,7 @@ func (x *ProveLayout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProveLayout.ProtoReflect.Descriptor instead.
 func (*ProveLayout) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{42}
+	return file_catalog_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ProveLayout) GetNode() []byte {
@@ -3537,7 +3706,7 @@ type StageCopies struct {
 
 func (x *StageCopies) Reset() {
 	*x = StageCopies{}
-	mi := &file_catalog_proto_msgTypes[43]
+	mi := &file_catalog_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3549,7 +3718,7 @@ func (x *StageCopies) String() string {
 func (*StageCopies) ProtoMessage() {}
 
 func (x *StageCopies) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[43]
+	mi := &file_catalog_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3562,7 +3731,7 @@ func (x *StageCopies) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StageCopies.ProtoReflect.Descriptor instead.
 func (*StageCopies) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{43}
+	return file_catalog_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *StageCopies) GetCopies() uint32 {
@@ -3584,7 +3753,7 @@ type ChooseCopies struct {
 
 func (x *ChooseCopies) Reset() {
 	*x = ChooseCopies{}
-	mi := &file_catalog_proto_msgTypes[44]
+	mi := &file_catalog_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3596,7 +3765,7 @@ func (x *ChooseCopies) String() string {
 func (*ChooseCopies) ProtoMessage() {}
 
 func (x *ChooseCopies) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[44]
+	mi := &file_catalog_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3609,7 +3778,7 @@ func (x *ChooseCopies) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChooseCopies.ProtoReflect.Descriptor instead.
 func (*ChooseCopies) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{44}
+	return file_catalog_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ChooseCopies) GetBucket() uint64 {
@@ -3645,7 +3814,7 @@ type CreateAccount struct {
 
 func (x *CreateAccount) Reset() {
 	*x = CreateAccount{}
-	mi := &file_catalog_proto_msgTypes[45]
+	mi := &file_catalog_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3657,7 +3826,7 @@ func (x *CreateAccount) String() string {
 func (*CreateAccount) ProtoMessage() {}
 
 func (x *CreateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[45]
+	mi := &file_catalog_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3670,7 +3839,7 @@ func (x *CreateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAccount.ProtoReflect.Descriptor instead.
 func (*CreateAccount) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{45}
+	return file_catalog_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *CreateAccount) GetId() []byte {
@@ -3714,7 +3883,7 @@ type UpdateAccount struct {
 
 func (x *UpdateAccount) Reset() {
 	*x = UpdateAccount{}
-	mi := &file_catalog_proto_msgTypes[46]
+	mi := &file_catalog_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3726,7 +3895,7 @@ func (x *UpdateAccount) String() string {
 func (*UpdateAccount) ProtoMessage() {}
 
 func (x *UpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[46]
+	mi := &file_catalog_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3739,7 +3908,7 @@ func (x *UpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAccount.ProtoReflect.Descriptor instead.
 func (*UpdateAccount) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{46}
+	return file_catalog_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *UpdateAccount) GetId() []byte {
@@ -3786,7 +3955,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_catalog_proto_msgTypes[47]
+	mi := &file_catalog_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3798,7 +3967,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[47]
+	mi := &file_catalog_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3811,7 +3980,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{47}
+	return file_catalog_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *DeleteAccount) GetId() []byte {
@@ -3840,7 +4009,7 @@ type CreateKey struct {
 
 func (x *CreateKey) Reset() {
 	*x = CreateKey{}
-	mi := &file_catalog_proto_msgTypes[48]
+	mi := &file_catalog_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3852,7 +4021,7 @@ func (x *CreateKey) String() string {
 func (*CreateKey) ProtoMessage() {}
 
 func (x *CreateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[48]
+	mi := &file_catalog_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3865,7 +4034,7 @@ func (x *CreateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKey.ProtoReflect.Descriptor instead.
 func (*CreateKey) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{48}
+	return file_catalog_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *CreateKey) GetId() string {
@@ -3962,7 +4131,7 @@ type UpdateKey struct {
 
 func (x *UpdateKey) Reset() {
 	*x = UpdateKey{}
-	mi := &file_catalog_proto_msgTypes[49]
+	mi := &file_catalog_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3974,7 +4143,7 @@ func (x *UpdateKey) String() string {
 func (*UpdateKey) ProtoMessage() {}
 
 func (x *UpdateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[49]
+	mi := &file_catalog_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3987,7 +4156,7 @@ func (x *UpdateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateKey.ProtoReflect.Descriptor instead.
 func (*UpdateKey) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{49}
+	return file_catalog_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *UpdateKey) GetId() string {
@@ -4062,7 +4231,7 @@ type Scope struct {
 
 func (x *Scope) Reset() {
 	*x = Scope{}
-	mi := &file_catalog_proto_msgTypes[50]
+	mi := &file_catalog_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4074,7 +4243,7 @@ func (x *Scope) String() string {
 func (*Scope) ProtoMessage() {}
 
 func (x *Scope) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[50]
+	mi := &file_catalog_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4087,7 +4256,7 @@ func (x *Scope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scope.ProtoReflect.Descriptor instead.
 func (*Scope) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{50}
+	return file_catalog_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Scope) GetGrants() []*ScopeGrant {
@@ -4106,7 +4275,7 @@ type DeleteKey struct {
 
 func (x *DeleteKey) Reset() {
 	*x = DeleteKey{}
-	mi := &file_catalog_proto_msgTypes[51]
+	mi := &file_catalog_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4118,7 +4287,7 @@ func (x *DeleteKey) String() string {
 func (*DeleteKey) ProtoMessage() {}
 
 func (x *DeleteKey) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[51]
+	mi := &file_catalog_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4131,7 +4300,7 @@ func (x *DeleteKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteKey.ProtoReflect.Descriptor instead.
 func (*DeleteKey) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{51}
+	return file_catalog_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *DeleteKey) GetId() string {
@@ -4152,7 +4321,7 @@ type CreateUser struct {
 
 func (x *CreateUser) Reset() {
 	*x = CreateUser{}
-	mi := &file_catalog_proto_msgTypes[52]
+	mi := &file_catalog_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4164,7 +4333,7 @@ func (x *CreateUser) String() string {
 func (*CreateUser) ProtoMessage() {}
 
 func (x *CreateUser) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[52]
+	mi := &file_catalog_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4177,7 +4346,7 @@ func (x *CreateUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateUser.ProtoReflect.Descriptor instead.
 func (*CreateUser) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{52}
+	return file_catalog_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *CreateUser) GetAccount() []byte {
@@ -4211,7 +4380,7 @@ type DeleteUser struct {
 
 func (x *DeleteUser) Reset() {
 	*x = DeleteUser{}
-	mi := &file_catalog_proto_msgTypes[53]
+	mi := &file_catalog_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4223,7 +4392,7 @@ func (x *DeleteUser) String() string {
 func (*DeleteUser) ProtoMessage() {}
 
 func (x *DeleteUser) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[53]
+	mi := &file_catalog_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4236,7 +4405,7 @@ func (x *DeleteUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteUser.ProtoReflect.Descriptor instead.
 func (*DeleteUser) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{53}
+	return file_catalog_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *DeleteUser) GetAccount() []byte {
@@ -4265,7 +4434,7 @@ type SetUserPolicy struct {
 
 func (x *SetUserPolicy) Reset() {
 	*x = SetUserPolicy{}
-	mi := &file_catalog_proto_msgTypes[54]
+	mi := &file_catalog_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4277,7 +4446,7 @@ func (x *SetUserPolicy) String() string {
 func (*SetUserPolicy) ProtoMessage() {}
 
 func (x *SetUserPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[54]
+	mi := &file_catalog_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4290,7 +4459,7 @@ func (x *SetUserPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetUserPolicy.ProtoReflect.Descriptor instead.
 func (*SetUserPolicy) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{54}
+	return file_catalog_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SetUserPolicy) GetAccount() []byte {
@@ -4328,13 +4497,14 @@ type CreateBucket struct {
 	Key           string                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"` // that asks; empty for the administrator
 	Region        string                 `protobuf:"bytes,4,opt,name=region,proto3" json:"region,omitempty"`
 	System        bool                   `protobuf:"varint,5,opt,name=system,proto3" json:"system,omitempty"` // for what the cluster keeps of itself: its name begins with '_'. Needs format 3
+	Id            uint64                 `protobuf:"varint,6,opt,name=id,proto3" json:"id,omitempty"`         // that it had in a backup; 0: the next one. Needs format 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CreateBucket) Reset() {
 	*x = CreateBucket{}
-	mi := &file_catalog_proto_msgTypes[55]
+	mi := &file_catalog_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4346,7 +4516,7 @@ func (x *CreateBucket) String() string {
 func (*CreateBucket) ProtoMessage() {}
 
 func (x *CreateBucket) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[55]
+	mi := &file_catalog_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4359,7 +4529,7 @@ func (x *CreateBucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBucket.ProtoReflect.Descriptor instead.
 func (*CreateBucket) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{55}
+	return file_catalog_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *CreateBucket) GetName() string {
@@ -4397,6 +4567,73 @@ func (x *CreateBucket) GetSystem() bool {
 	return false
 }
 
+func (x *CreateBucket) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+type TransferBucket struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bucket        uint64                 `protobuf:"varint,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	From          []byte                 `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"` // account
+	To            []byte                 `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TransferBucket) Reset() {
+	*x = TransferBucket{}
+	mi := &file_catalog_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TransferBucket) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TransferBucket) ProtoMessage() {}
+
+func (x *TransferBucket) ProtoReflect() protoreflect.Message {
+	mi := &file_catalog_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TransferBucket.ProtoReflect.Descriptor instead.
+func (*TransferBucket) Descriptor() ([]byte, []int) {
+	return file_catalog_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *TransferBucket) GetBucket() uint64 {
+	if x != nil {
+		return x.Bucket
+	}
+	return 0
+}
+
+func (x *TransferBucket) GetFrom() []byte {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *TransferBucket) GetTo() []byte {
+	if x != nil {
+		return x.To
+	}
+	return nil
+}
+
 type Grant struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Bucket        uint64                 `protobuf:"varint,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
@@ -4408,7 +4645,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_catalog_proto_msgTypes[56]
+	mi := &file_catalog_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4420,7 +4657,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[56]
+	mi := &file_catalog_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4433,7 +4670,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{56}
+	return file_catalog_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Grant) GetBucket() uint64 {
@@ -4469,7 +4706,7 @@ type SetDocument struct {
 
 func (x *SetDocument) Reset() {
 	*x = SetDocument{}
-	mi := &file_catalog_proto_msgTypes[57]
+	mi := &file_catalog_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4481,7 +4718,7 @@ func (x *SetDocument) String() string {
 func (*SetDocument) ProtoMessage() {}
 
 func (x *SetDocument) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[57]
+	mi := &file_catalog_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4494,7 +4731,7 @@ func (x *SetDocument) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDocument.ProtoReflect.Descriptor instead.
 func (*SetDocument) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{57}
+	return file_catalog_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *SetDocument) GetBucket() uint64 {
@@ -4536,7 +4773,7 @@ type SetLimits struct {
 
 func (x *SetLimits) Reset() {
 	*x = SetLimits{}
-	mi := &file_catalog_proto_msgTypes[58]
+	mi := &file_catalog_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4548,7 +4785,7 @@ func (x *SetLimits) String() string {
 func (*SetLimits) ProtoMessage() {}
 
 func (x *SetLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[58]
+	mi := &file_catalog_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4561,7 +4798,7 @@ func (x *SetLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLimits.ProtoReflect.Descriptor instead.
 func (*SetLimits) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{58}
+	return file_catalog_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *SetLimits) GetBucket() uint64 {
@@ -4595,7 +4832,7 @@ type DeleteBucket struct {
 
 func (x *DeleteBucket) Reset() {
 	*x = DeleteBucket{}
-	mi := &file_catalog_proto_msgTypes[59]
+	mi := &file_catalog_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4607,7 +4844,7 @@ func (x *DeleteBucket) String() string {
 func (*DeleteBucket) ProtoMessage() {}
 
 func (x *DeleteBucket) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[59]
+	mi := &file_catalog_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4620,7 +4857,7 @@ func (x *DeleteBucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteBucket.ProtoReflect.Descriptor instead.
 func (*DeleteBucket) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{59}
+	return file_catalog_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *DeleteBucket) GetBucket() uint64 {
@@ -4640,7 +4877,7 @@ type RenameBucket struct {
 
 func (x *RenameBucket) Reset() {
 	*x = RenameBucket{}
-	mi := &file_catalog_proto_msgTypes[60]
+	mi := &file_catalog_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4652,7 +4889,7 @@ func (x *RenameBucket) String() string {
 func (*RenameBucket) ProtoMessage() {}
 
 func (x *RenameBucket) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[60]
+	mi := &file_catalog_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4665,7 +4902,7 @@ func (x *RenameBucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameBucket.ProtoReflect.Descriptor instead.
 func (*RenameBucket) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{60}
+	return file_catalog_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RenameBucket) GetBucket() uint64 {
@@ -4694,7 +4931,7 @@ type ChangeAlias struct {
 
 func (x *ChangeAlias) Reset() {
 	*x = ChangeAlias{}
-	mi := &file_catalog_proto_msgTypes[61]
+	mi := &file_catalog_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4706,7 +4943,7 @@ func (x *ChangeAlias) String() string {
 func (*ChangeAlias) ProtoMessage() {}
 
 func (x *ChangeAlias) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[61]
+	mi := &file_catalog_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4719,7 +4956,7 @@ func (x *ChangeAlias) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAlias.ProtoReflect.Descriptor instead.
 func (*ChangeAlias) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{61}
+	return file_catalog_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ChangeAlias) GetBucket() uint64 {
@@ -4760,7 +4997,7 @@ type Ensure struct {
 
 func (x *Ensure) Reset() {
 	*x = Ensure{}
-	mi := &file_catalog_proto_msgTypes[62]
+	mi := &file_catalog_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4772,7 +5009,7 @@ func (x *Ensure) String() string {
 func (*Ensure) ProtoMessage() {}
 
 func (x *Ensure) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[62]
+	mi := &file_catalog_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4785,7 +5022,7 @@ func (x *Ensure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ensure.ProtoReflect.Descriptor instead.
 func (*Ensure) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{62}
+	return file_catalog_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Ensure) GetKey() *CreateKey {
@@ -4813,7 +5050,7 @@ type SetSetting struct {
 
 func (x *SetSetting) Reset() {
 	*x = SetSetting{}
-	mi := &file_catalog_proto_msgTypes[63]
+	mi := &file_catalog_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4825,7 +5062,7 @@ func (x *SetSetting) String() string {
 func (*SetSetting) ProtoMessage() {}
 
 func (x *SetSetting) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[63]
+	mi := &file_catalog_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4838,7 +5075,7 @@ func (x *SetSetting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSetting.ProtoReflect.Descriptor instead.
 func (*SetSetting) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{63}
+	return file_catalog_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *SetSetting) GetName() string {
@@ -4874,7 +5111,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_catalog_proto_msgTypes[64]
+	mi := &file_catalog_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4886,7 +5123,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[64]
+	mi := &file_catalog_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4899,7 +5136,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{64}
+	return file_catalog_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Batch) GetChanges() []*Command {
@@ -4928,7 +5165,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_catalog_proto_msgTypes[65]
+	mi := &file_catalog_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4940,7 +5177,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_catalog_proto_msgTypes[65]
+	mi := &file_catalog_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4953,7 +5190,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_catalog_proto_rawDescGZIP(), []int{65}
+	return file_catalog_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Result) GetVersion() uint32 {
@@ -5052,7 +5289,12 @@ const file_catalog_proto_rawDesc = "" +
 	"\rstaged_copies\x18\b \x01(\rR\fstagedCopies\"9\n" +
 	"\aCounter\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x04R\x05value\"M\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value\"T\n" +
+	"\n" +
+	"Generation\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\rR\aversion\x12\x16\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x14\n" +
+	"\x05nonce\x18\x03 \x01(\tR\x05nonce\"M\n" +
 	"\x05Loads\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12*\n" +
 	"\x05loads\x18\x02 \x03(\v2\x14.grange.catalog.LoadR\x05loads\"6\n" +
@@ -5183,7 +5425,7 @@ const file_catalog_proto_rawDesc = "" +
 	"\x04node\x18\x01 \x01(\fR\x04node\x12\x1e\n" +
 	"\n" +
 	"partitions\x18\x02 \x01(\fR\n" +
-	"partitions\"\xe6\x13\n" +
+	"partitions\"\xff\x14\n" +
 	"\aCommand\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12*\n" +
@@ -5206,7 +5448,8 @@ const file_catalog_proto_rawDesc = "" +
 	"\fprove_layout\x18\x15 \x01(\v2\x1b.grange.catalog.ProveLayoutH\x00R\vproveLayout\x123\n" +
 	"\arecover\x18\x16 \x01(\v2\x17.grange.catalog.RecoverH\x00R\arecover\x127\n" +
 	"\tname_node\x18\x17 \x01(\v2\x18.grange.catalog.NameNodeH\x00R\bnameNode\x12@\n" +
-	"\fstage_copies\x18\x18 \x01(\v2\x1b.grange.catalog.StageCopiesH\x00R\vstageCopies\x12F\n" +
+	"\fstage_copies\x18\x18 \x01(\v2\x1b.grange.catalog.StageCopiesH\x00R\vstageCopies\x12L\n" +
+	"\x10raise_generation\x18\x19 \x01(\v2\x1f.grange.catalog.RaiseGenerationH\x00R\x0fraiseGeneration\x12F\n" +
 	"\x0ecreate_account\x18\x1e \x01(\v2\x1d.grange.catalog.CreateAccountH\x00R\rcreateAccount\x12F\n" +
 	"\x0eupdate_account\x18\x1f \x01(\v2\x1d.grange.catalog.UpdateAccountH\x00R\rupdateAccount\x12F\n" +
 	"\x0edelete_account\x18  \x01(\v2\x1d.grange.catalog.DeleteAccountH\x00R\rdeleteAccount\x12:\n" +
@@ -5231,7 +5474,8 @@ const file_catalog_proto_rawDesc = "" +
 	"\rrename_bucket\x18: \x01(\v2\x1c.grange.catalog.RenameBucketH\x00R\frenameBucket\x12C\n" +
 	"\rchoose_copies\x18; \x01(\v2\x1c.grange.catalog.ChooseCopiesH\x00R\fchooseCopies\x12:\n" +
 	"\tadd_alias\x18? \x01(\v2\x1b.grange.catalog.ChangeAliasH\x00R\baddAlias\x12@\n" +
-	"\fremove_alias\x18@ \x01(\v2\x1b.grange.catalog.ChangeAliasH\x00R\vremoveAlias\x120\n" +
+	"\fremove_alias\x18@ \x01(\v2\x1b.grange.catalog.ChangeAliasH\x00R\vremoveAlias\x12I\n" +
+	"\x0ftransfer_bucket\x18A \x01(\v2\x1e.grange.catalog.TransferBucketH\x00R\x0etransferBucket\x120\n" +
 	"\x06ensure\x18< \x01(\v2\x16.grange.catalog.EnsureH\x00R\x06ensure\x12=\n" +
 	"\vset_setting\x18= \x01(\v2\x1a.grange.catalog.SetSettingH\x00R\n" +
 	"setSetting\x12-\n" +
@@ -5243,7 +5487,7 @@ const file_catalog_proto_rawDesc = "" +
 	"\n" +
 	"\bAnnounce\"(\n" +
 	"\bWithdraw\x12\x1c\n" +
-	"\tannounced\x18\x01 \x03(\x04R\tannounced\"\xc4\x01\n" +
+	"\tannounced\x18\x01 \x03(\x04R\tannounced\"\xe5\x01\n" +
 	"\x04Init\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\fR\tclusterId\x12*\n" +
@@ -5253,7 +5497,15 @@ const file_catalog_proto_rawDesc = "" +
 	"partitions\x18\x04 \x01(\rR\n" +
 	"partitions\x12\x16\n" +
 	"\x06copies\x18\x05 \x01(\rR\x06copies\x12\x16\n" +
-	"\x06format\x18\x06 \x01(\rR\x06format\"%\n" +
+	"\x06format\x18\x06 \x01(\rR\x06format\x12\x1f\n" +
+	"\vlast_bucket\x18\a \x01(\x04R\n" +
+	"lastBucket\"\x87\x01\n" +
+	"\x0fRaiseGeneration\x12\x14\n" +
+	"\x05nonce\x18\x01 \x01(\tR\x05nonce\x12\x14\n" +
+	"\x05above\x18\x02 \x01(\x04R\x05above\x12\x1f\n" +
+	"\vlast_bucket\x18\x03 \x01(\x04R\n" +
+	"lastBucket\x12'\n" +
+	"\x0fskipped_buckets\x18\x04 \x01(\rR\x0eskippedBuckets\"%\n" +
 	"\vRaiseFormat\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\"3\n" +
 	"\aPutNode\x12(\n" +
@@ -5398,13 +5650,18 @@ const file_catalog_proto_rawDesc = "" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x1f\n" +
 	"\bdocument\x18\x04 \x01(\fH\x00R\bdocument\x88\x01\x01B\v\n" +
-	"\t_document\"~\n" +
+	"\t_document\"\x8e\x01\n" +
 	"\fCreateBucket\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\fR\aaccount\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\tR\x03key\x12\x16\n" +
 	"\x06region\x18\x04 \x01(\tR\x06region\x12\x16\n" +
-	"\x06system\x18\x05 \x01(\bR\x06system\"I\n" +
+	"\x06system\x18\x05 \x01(\bR\x06system\x12\x0e\n" +
+	"\x02id\x18\x06 \x01(\x04R\x02id\"L\n" +
+	"\x0eTransferBucket\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\fR\x04from\x12\x0e\n" +
+	"\x02to\x18\x03 \x01(\fR\x02to\"I\n" +
 	"\x05Grant\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x16\n" +
@@ -5482,153 +5739,158 @@ func file_catalog_proto_rawDescGZIP() []byte {
 }
 
 var file_catalog_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_catalog_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
+var file_catalog_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
 var file_catalog_proto_goTypes = []any{
-	(Code)(0),             // 0: grange.catalog.Code
-	(*Cluster)(nil),       // 1: grange.catalog.Cluster
-	(*Counter)(nil),       // 2: grange.catalog.Counter
-	(*Loads)(nil),         // 3: grange.catalog.Loads
-	(*Load)(nil),          // 4: grange.catalog.Load
-	(*Node)(nil),          // 5: grange.catalog.Node
-	(*Role)(nil),          // 6: grange.catalog.Role
-	(*Group)(nil),         // 7: grange.catalog.Group
-	(*Member)(nil),        // 8: grange.catalog.Member
-	(*Account)(nil),       // 9: grange.catalog.Account
-	(*AccessKey)(nil),     // 10: grange.catalog.AccessKey
-	(*User)(nil),          // 11: grange.catalog.User
-	(*UserPolicy)(nil),    // 12: grange.catalog.UserPolicy
-	(*ScopeGrant)(nil),    // 13: grange.catalog.ScopeGrant
-	(*Bucket)(nil),        // 14: grange.catalog.Bucket
-	(*Alias)(nil),         // 15: grange.catalog.Alias
-	(*KeyRange)(nil),      // 16: grange.catalog.KeyRange
-	(*KeyGrant)(nil),      // 17: grange.catalog.KeyGrant
-	(*Reference)(nil),     // 18: grange.catalog.Reference
-	(*Document)(nil),      // 19: grange.catalog.Document
-	(*Setting)(nil),       // 20: grange.catalog.Setting
-	(*Layout)(nil),        // 21: grange.catalog.Layout
-	(*BucketCopies)(nil),  // 22: grange.catalog.BucketCopies
-	(*Former)(nil),        // 23: grange.catalog.Former
-	(*Command)(nil),       // 24: grange.catalog.Command
-	(*Announce)(nil),      // 25: grange.catalog.Announce
-	(*Withdraw)(nil),      // 26: grange.catalog.Withdraw
-	(*Init)(nil),          // 27: grange.catalog.Init
-	(*RaiseFormat)(nil),   // 28: grange.catalog.RaiseFormat
-	(*PutNode)(nil),       // 29: grange.catalog.PutNode
-	(*NameNode)(nil),      // 30: grange.catalog.NameNode
-	(*Recover)(nil),       // 31: grange.catalog.Recover
-	(*GroupMember)(nil),   // 32: grange.catalog.GroupMember
-	(*UpdateNode)(nil),    // 33: grange.catalog.UpdateNode
-	(*Strings)(nil),       // 34: grange.catalog.Strings
-	(*RemoveNode)(nil),    // 35: grange.catalog.RemoveNode
-	(*CreateGroup)(nil),   // 36: grange.catalog.CreateGroup
-	(*AddMember)(nil),     // 37: grange.catalog.AddMember
-	(*PromoteMember)(nil), // 38: grange.catalog.PromoteMember
-	(*RemoveMember)(nil),  // 39: grange.catalog.RemoveMember
-	(*SetLayout)(nil),     // 40: grange.catalog.SetLayout
-	(*NodeRole)(nil),      // 41: grange.catalog.NodeRole
-	(*RetireLayouts)(nil), // 42: grange.catalog.RetireLayouts
-	(*ProveLayout)(nil),   // 43: grange.catalog.ProveLayout
-	(*StageCopies)(nil),   // 44: grange.catalog.StageCopies
-	(*ChooseCopies)(nil),  // 45: grange.catalog.ChooseCopies
-	(*CreateAccount)(nil), // 46: grange.catalog.CreateAccount
-	(*UpdateAccount)(nil), // 47: grange.catalog.UpdateAccount
-	(*DeleteAccount)(nil), // 48: grange.catalog.DeleteAccount
-	(*CreateKey)(nil),     // 49: grange.catalog.CreateKey
-	(*UpdateKey)(nil),     // 50: grange.catalog.UpdateKey
-	(*Scope)(nil),         // 51: grange.catalog.Scope
-	(*DeleteKey)(nil),     // 52: grange.catalog.DeleteKey
-	(*CreateUser)(nil),    // 53: grange.catalog.CreateUser
-	(*DeleteUser)(nil),    // 54: grange.catalog.DeleteUser
-	(*SetUserPolicy)(nil), // 55: grange.catalog.SetUserPolicy
-	(*CreateBucket)(nil),  // 56: grange.catalog.CreateBucket
-	(*Grant)(nil),         // 57: grange.catalog.Grant
-	(*SetDocument)(nil),   // 58: grange.catalog.SetDocument
-	(*SetLimits)(nil),     // 59: grange.catalog.SetLimits
-	(*DeleteBucket)(nil),  // 60: grange.catalog.DeleteBucket
-	(*RenameBucket)(nil),  // 61: grange.catalog.RenameBucket
-	(*ChangeAlias)(nil),   // 62: grange.catalog.ChangeAlias
-	(*Ensure)(nil),        // 63: grange.catalog.Ensure
-	(*SetSetting)(nil),    // 64: grange.catalog.SetSetting
-	(*Batch)(nil),         // 65: grange.catalog.Batch
-	(*Result)(nil),        // 66: grange.catalog.Result
+	(Code)(0),               // 0: grange.catalog.Code
+	(*Cluster)(nil),         // 1: grange.catalog.Cluster
+	(*Counter)(nil),         // 2: grange.catalog.Counter
+	(*Generation)(nil),      // 3: grange.catalog.Generation
+	(*Loads)(nil),           // 4: grange.catalog.Loads
+	(*Load)(nil),            // 5: grange.catalog.Load
+	(*Node)(nil),            // 6: grange.catalog.Node
+	(*Role)(nil),            // 7: grange.catalog.Role
+	(*Group)(nil),           // 8: grange.catalog.Group
+	(*Member)(nil),          // 9: grange.catalog.Member
+	(*Account)(nil),         // 10: grange.catalog.Account
+	(*AccessKey)(nil),       // 11: grange.catalog.AccessKey
+	(*User)(nil),            // 12: grange.catalog.User
+	(*UserPolicy)(nil),      // 13: grange.catalog.UserPolicy
+	(*ScopeGrant)(nil),      // 14: grange.catalog.ScopeGrant
+	(*Bucket)(nil),          // 15: grange.catalog.Bucket
+	(*Alias)(nil),           // 16: grange.catalog.Alias
+	(*KeyRange)(nil),        // 17: grange.catalog.KeyRange
+	(*KeyGrant)(nil),        // 18: grange.catalog.KeyGrant
+	(*Reference)(nil),       // 19: grange.catalog.Reference
+	(*Document)(nil),        // 20: grange.catalog.Document
+	(*Setting)(nil),         // 21: grange.catalog.Setting
+	(*Layout)(nil),          // 22: grange.catalog.Layout
+	(*BucketCopies)(nil),    // 23: grange.catalog.BucketCopies
+	(*Former)(nil),          // 24: grange.catalog.Former
+	(*Command)(nil),         // 25: grange.catalog.Command
+	(*Announce)(nil),        // 26: grange.catalog.Announce
+	(*Withdraw)(nil),        // 27: grange.catalog.Withdraw
+	(*Init)(nil),            // 28: grange.catalog.Init
+	(*RaiseGeneration)(nil), // 29: grange.catalog.RaiseGeneration
+	(*RaiseFormat)(nil),     // 30: grange.catalog.RaiseFormat
+	(*PutNode)(nil),         // 31: grange.catalog.PutNode
+	(*NameNode)(nil),        // 32: grange.catalog.NameNode
+	(*Recover)(nil),         // 33: grange.catalog.Recover
+	(*GroupMember)(nil),     // 34: grange.catalog.GroupMember
+	(*UpdateNode)(nil),      // 35: grange.catalog.UpdateNode
+	(*Strings)(nil),         // 36: grange.catalog.Strings
+	(*RemoveNode)(nil),      // 37: grange.catalog.RemoveNode
+	(*CreateGroup)(nil),     // 38: grange.catalog.CreateGroup
+	(*AddMember)(nil),       // 39: grange.catalog.AddMember
+	(*PromoteMember)(nil),   // 40: grange.catalog.PromoteMember
+	(*RemoveMember)(nil),    // 41: grange.catalog.RemoveMember
+	(*SetLayout)(nil),       // 42: grange.catalog.SetLayout
+	(*NodeRole)(nil),        // 43: grange.catalog.NodeRole
+	(*RetireLayouts)(nil),   // 44: grange.catalog.RetireLayouts
+	(*ProveLayout)(nil),     // 45: grange.catalog.ProveLayout
+	(*StageCopies)(nil),     // 46: grange.catalog.StageCopies
+	(*ChooseCopies)(nil),    // 47: grange.catalog.ChooseCopies
+	(*CreateAccount)(nil),   // 48: grange.catalog.CreateAccount
+	(*UpdateAccount)(nil),   // 49: grange.catalog.UpdateAccount
+	(*DeleteAccount)(nil),   // 50: grange.catalog.DeleteAccount
+	(*CreateKey)(nil),       // 51: grange.catalog.CreateKey
+	(*UpdateKey)(nil),       // 52: grange.catalog.UpdateKey
+	(*Scope)(nil),           // 53: grange.catalog.Scope
+	(*DeleteKey)(nil),       // 54: grange.catalog.DeleteKey
+	(*CreateUser)(nil),      // 55: grange.catalog.CreateUser
+	(*DeleteUser)(nil),      // 56: grange.catalog.DeleteUser
+	(*SetUserPolicy)(nil),   // 57: grange.catalog.SetUserPolicy
+	(*CreateBucket)(nil),    // 58: grange.catalog.CreateBucket
+	(*TransferBucket)(nil),  // 59: grange.catalog.TransferBucket
+	(*Grant)(nil),           // 60: grange.catalog.Grant
+	(*SetDocument)(nil),     // 61: grange.catalog.SetDocument
+	(*SetLimits)(nil),       // 62: grange.catalog.SetLimits
+	(*DeleteBucket)(nil),    // 63: grange.catalog.DeleteBucket
+	(*RenameBucket)(nil),    // 64: grange.catalog.RenameBucket
+	(*ChangeAlias)(nil),     // 65: grange.catalog.ChangeAlias
+	(*Ensure)(nil),          // 66: grange.catalog.Ensure
+	(*SetSetting)(nil),      // 67: grange.catalog.SetSetting
+	(*Batch)(nil),           // 68: grange.catalog.Batch
+	(*Result)(nil),          // 69: grange.catalog.Result
 }
 var file_catalog_proto_depIdxs = []int32{
-	4,  // 0: grange.catalog.Loads.loads:type_name -> grange.catalog.Load
-	6,  // 1: grange.catalog.Node.proposed:type_name -> grange.catalog.Role
-	8,  // 2: grange.catalog.Group.members:type_name -> grange.catalog.Member
-	13, // 3: grange.catalog.AccessKey.scope:type_name -> grange.catalog.ScopeGrant
-	12, // 4: grange.catalog.User.policies:type_name -> grange.catalog.UserPolicy
-	16, // 5: grange.catalog.Bucket.ranges:type_name -> grange.catalog.KeyRange
-	17, // 6: grange.catalog.Bucket.grants:type_name -> grange.catalog.KeyGrant
-	15, // 7: grange.catalog.Bucket.aliases:type_name -> grange.catalog.Alias
-	23, // 8: grange.catalog.Layout.former:type_name -> grange.catalog.Former
-	22, // 9: grange.catalog.Layout.chosen:type_name -> grange.catalog.BucketCopies
-	27, // 10: grange.catalog.Command.init:type_name -> grange.catalog.Init
-	28, // 11: grange.catalog.Command.raise_format:type_name -> grange.catalog.RaiseFormat
-	29, // 12: grange.catalog.Command.put_node:type_name -> grange.catalog.PutNode
-	33, // 13: grange.catalog.Command.update_node:type_name -> grange.catalog.UpdateNode
-	35, // 14: grange.catalog.Command.remove_node:type_name -> grange.catalog.RemoveNode
-	36, // 15: grange.catalog.Command.create_group:type_name -> grange.catalog.CreateGroup
-	37, // 16: grange.catalog.Command.add_member:type_name -> grange.catalog.AddMember
-	38, // 17: grange.catalog.Command.promote_member:type_name -> grange.catalog.PromoteMember
-	39, // 18: grange.catalog.Command.remove_member:type_name -> grange.catalog.RemoveMember
-	40, // 19: grange.catalog.Command.set_layout:type_name -> grange.catalog.SetLayout
-	42, // 20: grange.catalog.Command.retire_layouts:type_name -> grange.catalog.RetireLayouts
-	43, // 21: grange.catalog.Command.prove_layout:type_name -> grange.catalog.ProveLayout
-	31, // 22: grange.catalog.Command.recover:type_name -> grange.catalog.Recover
-	30, // 23: grange.catalog.Command.name_node:type_name -> grange.catalog.NameNode
-	44, // 24: grange.catalog.Command.stage_copies:type_name -> grange.catalog.StageCopies
-	46, // 25: grange.catalog.Command.create_account:type_name -> grange.catalog.CreateAccount
-	47, // 26: grange.catalog.Command.update_account:type_name -> grange.catalog.UpdateAccount
-	48, // 27: grange.catalog.Command.delete_account:type_name -> grange.catalog.DeleteAccount
-	49, // 28: grange.catalog.Command.create_key:type_name -> grange.catalog.CreateKey
-	50, // 29: grange.catalog.Command.update_key:type_name -> grange.catalog.UpdateKey
-	52, // 30: grange.catalog.Command.delete_key:type_name -> grange.catalog.DeleteKey
-	53, // 31: grange.catalog.Command.create_user:type_name -> grange.catalog.CreateUser
-	54, // 32: grange.catalog.Command.delete_user:type_name -> grange.catalog.DeleteUser
-	55, // 33: grange.catalog.Command.set_user_policy:type_name -> grange.catalog.SetUserPolicy
-	56, // 34: grange.catalog.Command.create_bucket:type_name -> grange.catalog.CreateBucket
-	57, // 35: grange.catalog.Command.grant:type_name -> grange.catalog.Grant
-	57, // 36: grange.catalog.Command.revoke:type_name -> grange.catalog.Grant
-	58, // 37: grange.catalog.Command.set_document:type_name -> grange.catalog.SetDocument
-	59, // 38: grange.catalog.Command.set_limits:type_name -> grange.catalog.SetLimits
-	60, // 39: grange.catalog.Command.delete_bucket:type_name -> grange.catalog.DeleteBucket
-	61, // 40: grange.catalog.Command.rename_bucket:type_name -> grange.catalog.RenameBucket
-	45, // 41: grange.catalog.Command.choose_copies:type_name -> grange.catalog.ChooseCopies
-	62, // 42: grange.catalog.Command.add_alias:type_name -> grange.catalog.ChangeAlias
-	62, // 43: grange.catalog.Command.remove_alias:type_name -> grange.catalog.ChangeAlias
-	63, // 44: grange.catalog.Command.ensure:type_name -> grange.catalog.Ensure
-	64, // 45: grange.catalog.Command.set_setting:type_name -> grange.catalog.SetSetting
-	65, // 46: grange.catalog.Command.batch:type_name -> grange.catalog.Batch
-	25, // 47: grange.catalog.Command.announce:type_name -> grange.catalog.Announce
-	26, // 48: grange.catalog.Command.withdraw:type_name -> grange.catalog.Withdraw
-	5,  // 49: grange.catalog.Init.first:type_name -> grange.catalog.Node
-	5,  // 50: grange.catalog.PutNode.node:type_name -> grange.catalog.Node
-	32, // 51: grange.catalog.Recover.kept:type_name -> grange.catalog.GroupMember
-	32, // 52: grange.catalog.Recover.given_up:type_name -> grange.catalog.GroupMember
-	21, // 53: grange.catalog.Recover.layout:type_name -> grange.catalog.Layout
-	34, // 54: grange.catalog.UpdateNode.disks:type_name -> grange.catalog.Strings
-	6,  // 55: grange.catalog.UpdateNode.proposed:type_name -> grange.catalog.Role
-	21, // 56: grange.catalog.SetLayout.layout:type_name -> grange.catalog.Layout
-	41, // 57: grange.catalog.SetLayout.roles:type_name -> grange.catalog.NodeRole
-	6,  // 58: grange.catalog.NodeRole.role:type_name -> grange.catalog.Role
-	21, // 59: grange.catalog.ChooseCopies.layout:type_name -> grange.catalog.Layout
-	13, // 60: grange.catalog.CreateKey.scope:type_name -> grange.catalog.ScopeGrant
-	51, // 61: grange.catalog.UpdateKey.scope:type_name -> grange.catalog.Scope
-	13, // 62: grange.catalog.Scope.grants:type_name -> grange.catalog.ScopeGrant
-	49, // 63: grange.catalog.Ensure.key:type_name -> grange.catalog.CreateKey
-	24, // 64: grange.catalog.Batch.changes:type_name -> grange.catalog.Command
-	0,  // 65: grange.catalog.Result.code:type_name -> grange.catalog.Code
-	1,  // 66: grange.catalog.Result.cluster:type_name -> grange.catalog.Cluster
-	9,  // 67: grange.catalog.Result.account:type_name -> grange.catalog.Account
-	10, // 68: grange.catalog.Result.key:type_name -> grange.catalog.AccessKey
-	14, // 69: grange.catalog.Result.bucket:type_name -> grange.catalog.Bucket
-	11, // 70: grange.catalog.Result.user:type_name -> grange.catalog.User
-	71, // [71:71] is the sub-list for method output_type
-	71, // [71:71] is the sub-list for method input_type
-	71, // [71:71] is the sub-list for extension type_name
-	71, // [71:71] is the sub-list for extension extendee
-	0,  // [0:71] is the sub-list for field type_name
+	5,  // 0: grange.catalog.Loads.loads:type_name -> grange.catalog.Load
+	7,  // 1: grange.catalog.Node.proposed:type_name -> grange.catalog.Role
+	9,  // 2: grange.catalog.Group.members:type_name -> grange.catalog.Member
+	14, // 3: grange.catalog.AccessKey.scope:type_name -> grange.catalog.ScopeGrant
+	13, // 4: grange.catalog.User.policies:type_name -> grange.catalog.UserPolicy
+	17, // 5: grange.catalog.Bucket.ranges:type_name -> grange.catalog.KeyRange
+	18, // 6: grange.catalog.Bucket.grants:type_name -> grange.catalog.KeyGrant
+	16, // 7: grange.catalog.Bucket.aliases:type_name -> grange.catalog.Alias
+	24, // 8: grange.catalog.Layout.former:type_name -> grange.catalog.Former
+	23, // 9: grange.catalog.Layout.chosen:type_name -> grange.catalog.BucketCopies
+	28, // 10: grange.catalog.Command.init:type_name -> grange.catalog.Init
+	30, // 11: grange.catalog.Command.raise_format:type_name -> grange.catalog.RaiseFormat
+	31, // 12: grange.catalog.Command.put_node:type_name -> grange.catalog.PutNode
+	35, // 13: grange.catalog.Command.update_node:type_name -> grange.catalog.UpdateNode
+	37, // 14: grange.catalog.Command.remove_node:type_name -> grange.catalog.RemoveNode
+	38, // 15: grange.catalog.Command.create_group:type_name -> grange.catalog.CreateGroup
+	39, // 16: grange.catalog.Command.add_member:type_name -> grange.catalog.AddMember
+	40, // 17: grange.catalog.Command.promote_member:type_name -> grange.catalog.PromoteMember
+	41, // 18: grange.catalog.Command.remove_member:type_name -> grange.catalog.RemoveMember
+	42, // 19: grange.catalog.Command.set_layout:type_name -> grange.catalog.SetLayout
+	44, // 20: grange.catalog.Command.retire_layouts:type_name -> grange.catalog.RetireLayouts
+	45, // 21: grange.catalog.Command.prove_layout:type_name -> grange.catalog.ProveLayout
+	33, // 22: grange.catalog.Command.recover:type_name -> grange.catalog.Recover
+	32, // 23: grange.catalog.Command.name_node:type_name -> grange.catalog.NameNode
+	46, // 24: grange.catalog.Command.stage_copies:type_name -> grange.catalog.StageCopies
+	29, // 25: grange.catalog.Command.raise_generation:type_name -> grange.catalog.RaiseGeneration
+	48, // 26: grange.catalog.Command.create_account:type_name -> grange.catalog.CreateAccount
+	49, // 27: grange.catalog.Command.update_account:type_name -> grange.catalog.UpdateAccount
+	50, // 28: grange.catalog.Command.delete_account:type_name -> grange.catalog.DeleteAccount
+	51, // 29: grange.catalog.Command.create_key:type_name -> grange.catalog.CreateKey
+	52, // 30: grange.catalog.Command.update_key:type_name -> grange.catalog.UpdateKey
+	54, // 31: grange.catalog.Command.delete_key:type_name -> grange.catalog.DeleteKey
+	55, // 32: grange.catalog.Command.create_user:type_name -> grange.catalog.CreateUser
+	56, // 33: grange.catalog.Command.delete_user:type_name -> grange.catalog.DeleteUser
+	57, // 34: grange.catalog.Command.set_user_policy:type_name -> grange.catalog.SetUserPolicy
+	58, // 35: grange.catalog.Command.create_bucket:type_name -> grange.catalog.CreateBucket
+	60, // 36: grange.catalog.Command.grant:type_name -> grange.catalog.Grant
+	60, // 37: grange.catalog.Command.revoke:type_name -> grange.catalog.Grant
+	61, // 38: grange.catalog.Command.set_document:type_name -> grange.catalog.SetDocument
+	62, // 39: grange.catalog.Command.set_limits:type_name -> grange.catalog.SetLimits
+	63, // 40: grange.catalog.Command.delete_bucket:type_name -> grange.catalog.DeleteBucket
+	64, // 41: grange.catalog.Command.rename_bucket:type_name -> grange.catalog.RenameBucket
+	47, // 42: grange.catalog.Command.choose_copies:type_name -> grange.catalog.ChooseCopies
+	65, // 43: grange.catalog.Command.add_alias:type_name -> grange.catalog.ChangeAlias
+	65, // 44: grange.catalog.Command.remove_alias:type_name -> grange.catalog.ChangeAlias
+	59, // 45: grange.catalog.Command.transfer_bucket:type_name -> grange.catalog.TransferBucket
+	66, // 46: grange.catalog.Command.ensure:type_name -> grange.catalog.Ensure
+	67, // 47: grange.catalog.Command.set_setting:type_name -> grange.catalog.SetSetting
+	68, // 48: grange.catalog.Command.batch:type_name -> grange.catalog.Batch
+	26, // 49: grange.catalog.Command.announce:type_name -> grange.catalog.Announce
+	27, // 50: grange.catalog.Command.withdraw:type_name -> grange.catalog.Withdraw
+	6,  // 51: grange.catalog.Init.first:type_name -> grange.catalog.Node
+	6,  // 52: grange.catalog.PutNode.node:type_name -> grange.catalog.Node
+	34, // 53: grange.catalog.Recover.kept:type_name -> grange.catalog.GroupMember
+	34, // 54: grange.catalog.Recover.given_up:type_name -> grange.catalog.GroupMember
+	22, // 55: grange.catalog.Recover.layout:type_name -> grange.catalog.Layout
+	36, // 56: grange.catalog.UpdateNode.disks:type_name -> grange.catalog.Strings
+	7,  // 57: grange.catalog.UpdateNode.proposed:type_name -> grange.catalog.Role
+	22, // 58: grange.catalog.SetLayout.layout:type_name -> grange.catalog.Layout
+	43, // 59: grange.catalog.SetLayout.roles:type_name -> grange.catalog.NodeRole
+	7,  // 60: grange.catalog.NodeRole.role:type_name -> grange.catalog.Role
+	22, // 61: grange.catalog.ChooseCopies.layout:type_name -> grange.catalog.Layout
+	14, // 62: grange.catalog.CreateKey.scope:type_name -> grange.catalog.ScopeGrant
+	53, // 63: grange.catalog.UpdateKey.scope:type_name -> grange.catalog.Scope
+	14, // 64: grange.catalog.Scope.grants:type_name -> grange.catalog.ScopeGrant
+	51, // 65: grange.catalog.Ensure.key:type_name -> grange.catalog.CreateKey
+	25, // 66: grange.catalog.Batch.changes:type_name -> grange.catalog.Command
+	0,  // 67: grange.catalog.Result.code:type_name -> grange.catalog.Code
+	1,  // 68: grange.catalog.Result.cluster:type_name -> grange.catalog.Cluster
+	10, // 69: grange.catalog.Result.account:type_name -> grange.catalog.Account
+	11, // 70: grange.catalog.Result.key:type_name -> grange.catalog.AccessKey
+	15, // 71: grange.catalog.Result.bucket:type_name -> grange.catalog.Bucket
+	12, // 72: grange.catalog.Result.user:type_name -> grange.catalog.User
+	73, // [73:73] is the sub-list for method output_type
+	73, // [73:73] is the sub-list for method input_type
+	73, // [73:73] is the sub-list for extension type_name
+	73, // [73:73] is the sub-list for extension extendee
+	0,  // [0:73] is the sub-list for field type_name
 }
 
 func init() { file_catalog_proto_init() }
@@ -5636,7 +5898,7 @@ func file_catalog_proto_init() {
 	if File_catalog_proto != nil {
 		return
 	}
-	file_catalog_proto_msgTypes[23].OneofWrappers = []any{
+	file_catalog_proto_msgTypes[24].OneofWrappers = []any{
 		(*Command_Init)(nil),
 		(*Command_RaiseFormat)(nil),
 		(*Command_PutNode)(nil),
@@ -5652,6 +5914,7 @@ func file_catalog_proto_init() {
 		(*Command_Recover)(nil),
 		(*Command_NameNode)(nil),
 		(*Command_StageCopies)(nil),
+		(*Command_RaiseGeneration)(nil),
 		(*Command_CreateAccount)(nil),
 		(*Command_UpdateAccount)(nil),
 		(*Command_DeleteAccount)(nil),
@@ -5671,25 +5934,26 @@ func file_catalog_proto_init() {
 		(*Command_ChooseCopies)(nil),
 		(*Command_AddAlias)(nil),
 		(*Command_RemoveAlias)(nil),
+		(*Command_TransferBucket)(nil),
 		(*Command_Ensure)(nil),
 		(*Command_SetSetting)(nil),
 		(*Command_Batch)(nil),
 		(*Command_Announce)(nil),
 		(*Command_Withdraw)(nil),
 	}
-	file_catalog_proto_msgTypes[32].OneofWrappers = []any{}
-	file_catalog_proto_msgTypes[46].OneofWrappers = []any{}
-	file_catalog_proto_msgTypes[49].OneofWrappers = []any{}
-	file_catalog_proto_msgTypes[54].OneofWrappers = []any{}
-	file_catalog_proto_msgTypes[57].OneofWrappers = []any{}
-	file_catalog_proto_msgTypes[63].OneofWrappers = []any{}
+	file_catalog_proto_msgTypes[34].OneofWrappers = []any{}
+	file_catalog_proto_msgTypes[48].OneofWrappers = []any{}
+	file_catalog_proto_msgTypes[51].OneofWrappers = []any{}
+	file_catalog_proto_msgTypes[56].OneofWrappers = []any{}
+	file_catalog_proto_msgTypes[60].OneofWrappers = []any{}
+	file_catalog_proto_msgTypes[66].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_catalog_proto_rawDesc), len(file_catalog_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   66,
+			NumMessages:   69,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

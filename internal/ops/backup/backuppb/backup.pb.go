@@ -272,7 +272,7 @@ func (x *Lock) GetBeganMs() int64 {
 // Backup is the root. Lists of hashes name chunks that follow each other.
 type Backup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Version       uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`                // 1, or 2 with items, or 3 of a cluster with format 5
+	Version       uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`                // 1, or 2 with items, or 3 of a cluster with format 5, or 4 with format 6
 	BeganMs       int64                  `protobuf:"varint,2,opt,name=began_ms,json=beganMs,proto3" json:"began_ms,omitempty"` // milliseconds since 1970
 	EndedMs       int64                  `protobuf:"varint,3,opt,name=ended_ms,json=endedMs,proto3" json:"ended_ms,omitempty"`
 	Cluster       []byte                 `protobuf:"bytes,4,opt,name=cluster,proto3" json:"cluster,omitempty"` // its id, 16 bytes
@@ -280,8 +280,10 @@ type Backup struct {
 	Catalog       [][]byte               `protobuf:"bytes,6,rep,name=catalog,proto3" json:"catalog,omitempty"` // CatalogPage
 	Buckets       [][]byte               `protobuf:"bytes,7,rep,name=buckets,proto3" json:"buckets,omitempty"` // BucketPage
 	Counts        *Counts                `protobuf:"bytes,8,opt,name=counts,proto3" json:"counts,omitempty"`
-	Added         uint64                 `protobuf:"varint,9,opt,name=added,proto3" json:"added,omitempty"`    // bytes that this backup brought to the target
-	Unread        uint64                 `protobuf:"varint,10,opt,name=unread,proto3" json:"unread,omitempty"` // as in Segment
+	Added         uint64                 `protobuf:"varint,9,opt,name=added,proto3" json:"added,omitempty"`                              // bytes that this backup brought to the target
+	Unread        uint64                 `protobuf:"varint,10,opt,name=unread,proto3" json:"unread,omitempty"`                           // as in Segment
+	Generation    uint64                 `protobuf:"varint,11,opt,name=generation,proto3" json:"generation,omitempty"`                   // of the cluster's history; since version 4
+	LastBucket    uint64                 `protobuf:"varint,12,opt,name=last_bucket,json=lastBucket,proto3" json:"last_bucket,omitempty"` // the highest bucket id ever given; since version 4
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -382,6 +384,20 @@ func (x *Backup) GetAdded() uint64 {
 func (x *Backup) GetUnread() uint64 {
 	if x != nil {
 		return x.Unread
+	}
+	return 0
+}
+
+func (x *Backup) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *Backup) GetLastBucket() uint64 {
+	if x != nil {
+		return x.LastBucket
 	}
 	return 0
 }
@@ -1318,7 +1334,7 @@ const file_backup_proto_rawDesc = "" +
 	"\texclusive\x18\x02 \x01(\bR\texclusive\x12\x16\n" +
 	"\x06holder\x18\x03 \x01(\fR\x06holder\x12\x18\n" +
 	"\apurpose\x18\x04 \x01(\tR\apurpose\x12\x19\n" +
-	"\bbegan_ms\x18\x05 \x01(\x03R\abeganMs\"\x9d\x02\n" +
+	"\bbegan_ms\x18\x05 \x01(\x03R\abeganMs\"\xde\x02\n" +
 	"\x06Backup\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x19\n" +
 	"\bbegan_ms\x18\x02 \x01(\x03R\abeganMs\x12\x19\n" +
@@ -1330,7 +1346,12 @@ const file_backup_proto_rawDesc = "" +
 	"\x06counts\x18\b \x01(\v2\x15.grange.backup.CountsR\x06counts\x12\x14\n" +
 	"\x05added\x18\t \x01(\x04R\x05added\x12\x16\n" +
 	"\x06unread\x18\n" +
-	" \x01(\x04R\x06unread\"\x84\x01\n" +
+	" \x01(\x04R\x06unread\x12\x1e\n" +
+	"\n" +
+	"generation\x18\v \x01(\x04R\n" +
+	"generation\x12\x1f\n" +
+	"\vlast_bucket\x18\f \x01(\x04R\n" +
+	"lastBucket\"\x84\x01\n" +
 	"\x06Counts\x12\x18\n" +
 	"\abuckets\x18\x01 \x01(\x04R\abuckets\x12\x18\n" +
 	"\aobjects\x18\x02 \x01(\x04R\aobjects\x12\x1a\n" +
