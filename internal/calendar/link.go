@@ -190,7 +190,7 @@ func (s *Service) Linked(ctx context.Context, code string) (*Link, error) {
 			c.least, c.DisplayName, c.Description = confidential, maker.Label, ""
 		}
 	}
-	if s.o.Now().Sub(l.Used) > time.Hour {
+	if s.o.Now().Sub(l.Used).Abs() > time.Hour {
 		s.warn(ctx, "note the use of a link", s.change(ctx, maker, nil, func(t *step) error {
 			t.set(usedKeys+l.ID, frame(&moment{t.now}, nil))
 			return nil

@@ -131,7 +131,7 @@ func (s *Service) sendOrReport(ctx context.Context, out *outgoing, address strin
 	case out.Method != answers:
 		err = panics.Do("calendar outbox", func() error { return s.mail(ctx, out, address, copyOf(event)) })
 	}
-	if err == nil || unlessFinal(err) != nil && s.o.Now().Sub(out.Posted) < giveUp {
+	if err == nil || unlessFinal(err) != nil && (s.o.Now().Sub(out.Posted) < giveUp || !s.o.Store.TimeConfirmed()) {
 		return err
 	}
 	sender, err := s.owner(out.From)

@@ -10,6 +10,7 @@ import (
 
 	"grange/internal/calendar/ical"
 	"grange/internal/lib/format"
+	"grange/internal/lib/timestamp"
 )
 
 const (
@@ -110,7 +111,7 @@ func nextFiring(times *ical.Object, after time.Time, zone *time.Location) time.T
 // resumeAfter is the reminderPlan.After of a plan that replaces another, which may be nil. A firing that is due and
 // not yet delivered stays due.
 func (t *step) resumeAfter(before *reminderPlan) int64 {
-	if before == nil {
+	if before == nil || timestamp.InFuture(time.Unix(before.After, 0), t.now) {
 		return t.now.Unix()
 	}
 	return max(before.After, min(before.Due-1, t.now.Unix()))

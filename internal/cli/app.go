@@ -83,7 +83,7 @@ production, and "grange status" to check the cluster.
 		a.workerCommand(), a.runCommand(), a.leaseCommand(), a.postgresCommand(), a.etcdCommand(),
 		a.nodeCommand(), a.layoutCommand(), a.diskCommand(), a.upgradeCommand(), a.recoverCommand(),
 		a.backupCommand(), a.restoreCommand(), a.migrateCommand(), a.exportCommand(),
-		a.setupCommand(), a.dnsCommand(), a.reachCommand(),
+		a.setupCommand(), a.dnsCommand(), a.reachCommand(), a.clockCommand(),
 		a.inspectCommand(), a.benchCommand(), a.presignCommand(), a.versionCommand(),
 	)
 	a.complete(root)

@@ -174,7 +174,8 @@ func (u *ChunkedUpload) makeRoom(ctx context.Context, key string, size, room int
 	}
 	fits := func() bool { return total.objects <= maxChunks && (room < 0 || total.bytes <= room) }
 	for prefix, one := range uploads {
-		if fits() || prefix == u.prefix || u.files.o.Now().Sub(one.lastWrite) < uploadIdle {
+		if fits() || prefix == u.prefix || u.files.o.Now().Sub(one.lastWrite) < uploadIdle ||
+			!u.files.o.Store.TimeConfirmed() {
 			continue
 		}
 		if err := u.deleteAll(ctx, prefix); err != nil {

@@ -89,7 +89,7 @@ func (t *Tree) Save(ctx context.Context, s *Saving, body io.Reader) (etag string
 
 // IsPlaceholder tells whether a file is an empty one that a drive has made a short while ago. It may be nil.
 func (t *Tree) IsPlaceholder(i *Info) bool {
-	return i != nil && i.placeholder != "" && t.files.o.Now().Sub(i.Stored) < placeholderLasts
+	return i != nil && i.placeholder != "" && t.files.o.Now().Sub(i.Stored).Abs() < placeholderLasts
 }
 
 // DropPlaceholder deletes that version for good. It is called when the content that it stood for has come, or has

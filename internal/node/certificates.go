@@ -14,7 +14,7 @@ import (
 // visitors orders none, and only tells how they are.
 func (n *node) openCertificates() error {
 	o := certificates.Options{
-		Catalog: n.catalog, Serves: n.certificateNames().Serves, Own: n.cert.Present, Now: n.clocks.Now,
+		Catalog: n.catalog, Serves: n.certificateNames().Serves, Own: n.cert.Present, Now: n.clocks.Unconfirmed,
 	}
 	if n.c.WebTLSListen == config.Off {
 		n.certificates = certificates.New(o)

@@ -7,6 +7,7 @@ import (
 	"grange/internal/admin"
 	"grange/internal/cluster/block"
 	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/clock"
 	"grange/internal/cluster/membership"
 	"grange/internal/cluster/recovery"
 	"grange/internal/node/datadir"
@@ -22,6 +23,10 @@ func (n *node) openMeta(ctx context.Context) error {
 	err := n.storage.OpenMeta(ctx, storage.MetaOptions{
 		CacheBytes: n.budget.metaCache, MemTableBytes: n.budget.memTable, Events: n.observer.MetaEvents(),
 	})
+	if err != nil {
+		return err
+	}
+	n.leapGuard, err = clock.OpenLeapGuard(n.storage.Meta, touched)
 	if err != nil {
 		return err
 	}

@@ -48,6 +48,7 @@ func (n *node) findings(now time.Time) []health.Finding {
 		n.configCopy.Findings(now),
 		health.CheckListeners(n.listenerFailures),
 		health.CheckClock(n.clocks.Skew()),
+		health.CheckClockLeap(n.clocks.Leap()),
 		n.lineFindings(),
 		health.CheckCapacity(n.dir.Node, n.ownEntry().Capacity, n.storage.Capacity()),
 		n.reporter.MailFindings(n.mta, now),

@@ -46,13 +46,13 @@ func (n *node) mailboxTask() worker.Spec {
 	}
 }
 
-// forAllNodes is a step that only the leader of the catalog takes, and only while a majority of the clocks is known.
+// forAllNodes is a step that only the leader of the catalog takes, and only while the time is confirmed.
 func (n *node) forAllNodes(do func(context.Context) error) func(context.Context) (worker.Progress, error) {
 	return func(ctx context.Context) (worker.Progress, error) {
-		if !n.leads(id.SystemGroup) || n.clocks.Now().IsZero() {
+		if !n.leads(id.SystemGroup) {
 			return worker.Progress{Idle: true}, nil
 		}
-		return worker.Progress{Idle: true}, do(ctx)
+		return worker.Progress{Idle: true}, n.clocks.WhileConfirmed(ctx, do)
 	}
 }
 

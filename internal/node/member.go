@@ -39,7 +39,8 @@ func (n *node) startGroups(ctx context.Context) error {
 		BlocksFull: n.storage.TakesNoContent, Groups: func() *raftgroup.Host { return n.groups },
 	})
 	n.clocks = clock.New(clock.Options{
-		Self: n.dir.Node, Members: n.members, Caller: n.rpc, Local: store.HeldBack(time.Now, time.Now),
+		Self: n.dir.Node, Members: n.members, Caller: n.rpc, Guard: n.leapGuard, Logger: n.log, Wall: time.Now,
+		HoldBack: func(wall func() time.Time) func() time.Time { return store.HeldBack(wall, time.Now) },
 	})
 	n.groups = raftgroup.NewHost(raftgroup.Options{
 		Clock: n.clocks.CommandTime, Admits: n.rights.Admits, Store: n.storage.Meta, Node: n.dir.Node, Transport: n.rpc,

@@ -140,6 +140,7 @@ type clusterParts struct {
 	members   *membership.Directory
 	driver    atomic.Pointer[membership.Driver] // nil until this node is in the cluster
 	syncs     membership.SyncLatency
+	leapGuard *clock.LeapGuard
 	clocks    *clock.Majority
 	shortages *diskspace.Cluster
 

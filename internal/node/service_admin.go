@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"sync/atomic"
 
@@ -9,6 +10,7 @@ import (
 	"grange/internal/admin/adminserver"
 	"grange/internal/admin/garageapi"
 	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/clock"
 	"grange/internal/netx/frontend"
 	"grange/internal/node/bootstrap"
 	"grange/internal/node/status"
@@ -46,7 +48,7 @@ func (n *node) openAdminAPI() {
 	n.adminAPI.now.Store(new(http.Handler(adminserver.New(adminserver.Options{
 		Catalog: n.catalog, Store: n.store, Workers: n.workers.Load(), Cluster: n.clusterAdmin, Backups: n.backups,
 		Status: n.status, People: n.people, LoginClients: n.people, PeopleURL: n.urls.ConsoleURL, Alerts: n.alerts,
-		Lists: n.lists, Leases: n.leases, Postgres: n.postgres, ClusterCA: n.clusterCA,
+		Lists: n.lists, Leases: n.leases, Postgres: n.postgres, ClusterCA: n.clusterCA, ConfirmTime: n.confirmTime,
 		Mail: n.mta, Sites: n.sites, Objects: n.store, SiteURL: n.urls.SiteURL, DNSNames: n.urls.DNSNames,
 		DNSServices:  func(ctx context.Context) ([]admin.DNSService, error) { return n.urls.DNSServices(ctx, n.mta) },
 		AddAddresses: func(d *admin.DNS) { n.urls.AddAdvice(d, n.reach.Snapshot()) },
@@ -79,4 +81,12 @@ func (n *node) bucketSettings() adminserver.BucketSettings {
 		Server:  s3.New(s3.Options{Begin: s3.On(n.store), Region: n.c.Region, Logger: n.log, DocumentMemory: 8 << 20}),
 		Refused: func(reason string) error { return &admin.Error{Code: admin.Invalid, Message: reason} },
 	}
+}
+
+func (n *node) confirmTime() (admin.ConfirmedTime, error) {
+	now, err := n.clocks.Confirm()
+	if errors.Is(err, clock.ErrUnknownTime) || errors.Is(err, clock.ErrNotVoter) {
+		err = &admin.Error{Code: admin.Invalid, Message: err.Error()}
+	}
+	return admin.ConfirmedTime{Time: now.UTC()}, err
 }

@@ -77,7 +77,7 @@ func (n *node) tasks() ([]worker.Spec, error) {
 		},
 		worker.Spec{
 			Name: "trash", Description: "Deletes sites after 30 days in the trash, ended links, and orphaned thumbnails",
-			Step: n.tidyThings, Interval: forgetEvery, Tranquility: 2,
+			Step: n.forAllNodes(n.tidyThings), Interval: forgetEvery, Tranquility: 2,
 		},
 		n.mailboxTask(),
 		n.invitationTask(),
@@ -172,7 +172,7 @@ func (n *node) tidyPeople(ctx context.Context) (worker.Progress, error) {
 }
 
 func (n *node) tidyLogins(ctx context.Context) (worker.Progress, error) {
-	return worker.Progress{Idle: true}, n.logins.Tidy(ctx)
+	return worker.Progress{Idle: true}, n.clocks.WhileConfirmed(ctx, n.logins.Tidy)
 }
 
 // deliver brings copies to nodes that lack them, by the hints.
@@ -205,12 +205,7 @@ func (n *node) compact(ctx context.Context) (worker.Progress, error) {
 	return worker.Progress{Done: p.Done, Total: p.Total, Idle: !more && !found}, err
 }
 
-// tidyThings ends what members have deleted or shared for a time. The leader of the catalog does it, and only while a
-// majority of the clocks is known.
-func (n *node) tidyThings(ctx context.Context) (worker.Progress, error) {
-	now := n.clocks.Now()
-	if !n.leads(id.SystemGroup) || now.IsZero() {
-		return worker.Progress{Idle: true}, nil
-	}
-	return worker.Progress{Idle: true}, errors.Join(n.sites.Tidy(ctx, now), n.files.Tidy(ctx), n.thumbnails.Sweep(ctx))
+// tidyThings ends what members have deleted or shared for a time.
+func (n *node) tidyThings(ctx context.Context) error {
+	return errors.Join(n.sites.Tidy(ctx, n.clocks.Now()), n.files.Tidy(ctx), n.thumbnails.Sweep(ctx))
 }

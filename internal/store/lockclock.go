@@ -18,3 +18,7 @@ func HeldBack(wall, elapsed Clock) Clock {
 		return now
 	}
 }
+
+// TimeConfirmed reports that the cluster knows the time, and that its clock has not leapt. Code that deletes something
+// because of its age reads the time first, and then asks here.
+func (s *Store) TimeConfirmed() bool { return !s.lockNow().IsZero() }

@@ -147,6 +147,12 @@ func (c *Client) Recovery(ctx context.Context) (admin.Recovery, error) {
 	return fetch(ctx, c, admin.OpRecovery, nil)
 }
 
+// ConfirmTime calls POST /v1/clock/confirm.
+// Confirm the time after a leap of the clock, so that scheduled deletions resume.
+func (c *Client) ConfirmTime(ctx context.Context) (admin.ConfirmedTime, error) {
+	return fetch(ctx, c, admin.OpConfirmTime, nil)
+}
+
 // ChangeWorker calls PATCH /v1/workers/{worker}.
 // Change the throttling of a worker.
 func (c *Client) ChangeWorker(ctx context.Context, worker string, in admin.WorkerChange) (admin.Worker, error) {

@@ -54,6 +54,7 @@ func (s *Server) routes() []route {
 		// Backups and background workers
 		handleRaw(admin.OpRunBackup, s.backups()),
 		handleOut(admin.OpWorkers, s.listWorkers),
+		handleOut(admin.OpConfirmTime, func(*http.Request) (admin.ConfirmedTime, error) { return s.o.ConfirmTime() }),
 		handle(admin.OpChangeWorker, s.changeWorker),
 		handleOut(admin.OpPauseWorker, s.tellWorker(admin.PauseWorker)),
 		handleOut(admin.OpResumeWorker, s.tellWorker(admin.ResumeWorker)),

@@ -141,6 +141,8 @@ type Options struct {
 	History func(ctx context.Context, span timeseries.Span, node string) (admin.History, error)
 	// WorkersAt passes an order on to the workers of any node.
 	WorkersAt func(ctx context.Context, node string, o admin.WorkerOrder) ([]admin.Worker, error)
+	// ConfirmTime accepts the cluster's clock after a leap.
+	ConfirmTime func() (admin.ConfirmedTime, error)
 	// ClusterCA returns the certificate of the cluster's CA, in PEM.
 	ClusterCA func(context.Context) (string, error)
 	// Certificates lists those that are served.

@@ -1,12 +1,17 @@
 // Package clock tells the time by a majority of the voters' clocks, so that one wrong clock decides nothing.
+//
+// When that time leaps by more than a day, as on a single node with a flat clock battery, it is unconfirmed until the
+// clock is corrected, another voter vouches for it, or an operator confirms it. Meanwhile no retention ends.
 package clock
 
 import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"grange/internal/cluster/membership"
@@ -28,8 +33,10 @@ const (
 // Majority is what the machines' clocks say together: the time by which retentions end. One wrong clock among three, on
 // this machine or another one, releases nothing early.
 type Majority struct {
-	o  Options
-	mu struct {
+	o        Options
+	heldBack atomic.Pointer[func() time.Time] // from Options.HoldBack
+	leapt    atomic.Bool                      // heldBack may have started from a wrong time
+	mu       struct {
 		sync.Mutex
 		readings map[id.Node]reading
 	}
@@ -41,19 +48,27 @@ type reading struct {
 	at    time.Time // by this machine's monotonic clock
 }
 
+// now is what the clock shows by now.
+func (r reading) now() time.Time { return r.shown.Add(time.Since(r.at)) }
+
 // Options connect a Majority to its node.
 type Options struct {
 	Self    id.Node
-	Members *membership.Directory
+	Members interface{ State() *membership.State }
 	Caller  transport.Caller
-	// Local is this machine's clock, held back after a jump forward.
-	Local func() time.Time
+	Guard   *LeapGuard
+	Logger  *slog.Logger
+	// Wall is this machine's clock.
+	Wall func() time.Time
+	// HoldBack makes a clock that follows no jump forward, however small.
+	HoldBack func(wall func() time.Time) func() time.Time
 }
 
 // New returns a Majority that knows no other node's clock until it runs.
 func New(o Options) *Majority {
 	c := &Majority{o: o}
 	c.mu.readings = map[id.Node]reading{}
+	c.resetHoldBack()
 	return c
 }
 
@@ -61,8 +76,9 @@ func New(o Options) *Majority {
 func (c *Majority) Handlers() map[string]transport.Handler {
 	return map[string]transport.Handler{
 		methodClock: func(context.Context, id.Node, []byte) ([]byte, error) {
-			return binary.BigEndian.AppendUint64(nil, uint64(time.Now().UnixMilli())), nil
+			return binary.BigEndian.AppendUint64(nil, uint64(c.o.Wall().UnixMilli())), nil
 		},
+		methodConfirmed: c.tellConfirmed,
 	}
 }
 
@@ -78,20 +94,47 @@ func (c *Majority) voters() []id.Node {
 }
 
 // Now is the time by a majority of the voters' clocks, or the zero time, by which no retention has ended, while too few
-// are known.
+// are known or a leap is unconfirmed.
 func (c *Majority) Now() time.Time {
+	now, leap := c.tell()
+	if leap != 0 {
+		return time.Time{}
+	}
+	return now
+}
+
+// Unconfirmed is the time by a majority of the clocks even after a leap, or the zero time while too few are known.
+func (c *Majority) Unconfirmed() time.Time { return c.withLocal(c.o.Wall()) }
+
+// tell returns the time, zero while too few clocks are known, and its leap. After a leap it is the later of the clock
+// and the confirmed time: whichever turns out right, nothing that has ended is valid again, and nothing that is
+// written now looks older than it is.
+func (c *Majority) tell() (now time.Time, leap time.Duration) {
+	shown, leap := c.observe()
+	if leap != 0 || shown.IsZero() {
+		return shown.Add(max(0, -leap)), leap
+	}
+	now = c.withLocal((*c.heldBack.Load())())
+	if now.After(shown) { // only shown was checked
+		return shown, 0
+	}
+	return now, 0
+}
+
+// withLocal is the time of the majority if this machine's clock shows local.
+func (c *Majority) withLocal(local time.Time) time.Time {
 	voters := c.voters()
 	if len(voters) == 1 && voters[0] == c.o.Self {
-		return c.o.Local()
+		return local
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var shown []time.Time
 	for _, v := range voters {
 		if v == c.o.Self {
-			shown = append(shown, c.o.Local())
+			shown = append(shown, local)
 		} else if r, ok := c.mu.readings[v]; ok && time.Since(r.at) < clockValid {
-			shown = append(shown, r.shown.Add(time.Since(r.at)))
+			shown = append(shown, r.now())
 		}
 	}
 	return majorityTime(shown, len(voters))
@@ -100,10 +143,10 @@ func (c *Majority) Now() time.Time {
 // NowOrLocal is the time by which people are logged in: that of the majority, or this machine's while too few are
 // known. A clock that is off lets nobody in who is out, and refuses no code of a phone that is right.
 func (c *Majority) NowOrLocal() time.Time {
-	if now := c.Now(); !now.IsZero() {
+	if now, _ := c.tell(); !now.IsZero() {
 		return now
 	}
-	return time.Now()
+	return c.o.Wall()
 }
 
 // CommandTime is what this node writes beside commands as a leader.
@@ -111,8 +154,8 @@ func (c *Majority) CommandTime() core.Clock {
 	if c.o.Members.State().Cluster.Format < format.Two {
 		return 0
 	}
-	now := c.Now()
-	if now.IsZero() {
+	now, leap := c.tell()
+	if now.IsZero() || leap > 0 {
 		return core.NoTime
 	}
 	return core.ClockAt(now.UnixMilli())
@@ -159,12 +202,18 @@ func (c *Majority) Skew() time.Duration {
 // have got more voters.
 func (c *Majority) Run(ctx context.Context) error {
 	var complete time.Time // when all had answered; zero: one did not
+	var saved time.Time
+	defer c.saveConfirmed(ctx)
 	for {
 		if time.Since(complete) >= clockEvery || c.Now().IsZero() {
 			complete = time.Time{}
 			if c.readAll(ctx) {
 				complete = time.Now()
 			}
+		}
+		if c.askWitnesses(ctx) || time.Since(saved) >= saveEvery {
+			c.saveConfirmed(ctx)
+			saved = time.Now()
 		}
 		select {
 		case <-ctx.Done():
@@ -176,8 +225,6 @@ func (c *Majority) Run(ctx context.Context) error {
 
 // readAll reads the clocks of all voters and tells whether all have answered.
 func (c *Majority) readAll(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
-	defer cancel()
 	var wait sync.WaitGroup
 	voters := c.voters()
 	errs := make([]error, len(voters))
@@ -192,16 +239,27 @@ func (c *Majority) readAll(ctx context.Context) bool {
 
 // read notes one clock. The time of the journey makes a reading late, never early.
 func (c *Majority) read(ctx context.Context, n id.Node) error {
-	answer, err := c.o.Caller.Call(ctx, n, methodClock, nil)
+	shown, err := c.ask(ctx, n, methodClock)
 	if err != nil {
 		return err
 	}
-	if len(answer) != 8 {
-		return errors.New("node: a clock of another format")
-	}
-	r := reading{time.UnixMilli(int64(binary.BigEndian.Uint64(answer))), time.Now()}
+	r := reading{shown, time.Now()}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.readings[n] = r
 	return nil
+}
+
+// ask calls a method of another node that answers with a time.
+func (c *Majority) ask(ctx context.Context, n id.Node, method string) (time.Time, error) {
+	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
+	defer cancel()
+	answer, err := c.o.Caller.Call(ctx, n, method, nil)
+	if err != nil {
+		return time.Time{}, err
+	}
+	if len(answer) != 8 {
+		return time.Time{}, errors.New("clock: the answer is not a time")
+	}
+	return time.UnixMilli(int64(binary.BigEndian.Uint64(answer))), nil
 }

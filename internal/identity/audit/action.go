@@ -94,6 +94,7 @@ const (
 	AlertTargetRemoved   Action = "alert target removed"
 	WorkerPaused         Action = "worker paused"
 	WorkerResumed        Action = "worker resumed"
+	TimeConfirmed        Action = "time confirmed"
 	WorkerStarted        Action = "worker started"
 )
 

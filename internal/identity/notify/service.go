@@ -17,6 +17,7 @@ import (
 	"grange/internal/lib/panics"
 	"grange/internal/lib/phrase"
 	"grange/internal/lib/quorum"
+	"grange/internal/lib/timestamp"
 	"grange/internal/netx/webpush"
 	"grange/internal/store"
 )
@@ -170,7 +171,7 @@ func (s *Service) deliver(ctx context.Context, personID string, m Message) (sent
 		return 0, fmt.Errorf("read a subscriber: %w", err)
 	}
 	for _, d := range devices {
-		if d.MuteMail && m.Tag == mailTag || s.o.Now().Before(d.NotBefore) {
+		if d.MuteMail && m.Tag == mailTag || timestamp.Pending(d.NotBefore, s.o.Now(), maxBackoff) {
 			continue
 		}
 		sent++

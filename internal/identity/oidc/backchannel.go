@@ -135,7 +135,7 @@ func (s *Server) tell(ctx context.Context, personID string) error {
 		if !g.over(now) && !holds && !g.Told {
 			left = append(left, g)
 		}
-		return g.over(now)
+		return g.over(now) && s.o.Store.TimeConfirmed()
 	})
 	if err != nil {
 		return fmt.Errorf("delete expired grants: %w", err)

@@ -12,6 +12,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/zitadel/oidc/v3/pkg/crypto"
 
+	"grange/internal/lib/timestamp"
 	"grange/internal/store/db"
 )
 
@@ -50,6 +51,9 @@ func (s *Server) keys(ctx context.Context) (*signingKeys, error) {
 	if err != nil || !local.Value.due(now) {
 		return local.Value, err
 	}
+	if len(local.Value.signing(now).Private) > 0 && !s.o.Store.TimeConfirmed() {
+		return local.Value, nil
+	}
 	k, err := keysSetting.Upsert(ctx, s.o.Catalog, "", func(k *signingKeys, _ bool) error {
 		if !k.due(now) {
 			return db.SkipWrite // another node was first
@@ -64,17 +68,20 @@ func (s *Server) keys(ctx context.Context) (*signingKeys, error) {
 
 // due tells whether the newest key has to be followed by another soon.
 func (k *signingKeys) due(now time.Time) bool {
-	return len(k.Keys) == 0 || !now.Before(k.Keys[len(k.Keys)-1].Signs.Add(keySigns-keyAnnounced))
+	return len(k.Keys) == 0 || !timestamp.Pending(k.Keys[len(k.Keys)-1].Signs.Add(keySigns-keyAnnounced), now, keySigns)
 }
 
-// renew adds a key, which signs after a day, or at once if it is the first. It forgets what the old ones signed with,
-// and those whose signatures nobody shows any more.
+// renew adds a key, which signs after a day, or at once if no other can. It forgets what the old ones signed with,
+// those whose signatures nobody shows any more, and those that were made while the clock was ahead.
 func (k *signingKeys) renew(now time.Time) error {
+	k.Keys = slices.DeleteFunc(k.Keys, func(key signingKey) bool {
+		return timestamp.InFuture(key.Signs.Add(-keyAnnounced), now)
+	})
 	signs := now.Add(keyAnnounced)
-	if len(k.Keys) == 0 {
+	present := k.signing(now)
+	if len(present.Private) == 0 {
 		signs = now
 	}
-	present := k.signing(now)
 	var kept []signingKey
 	for i, old := range k.Keys {
 		ended := signs // when the next one signs

@@ -48,3 +48,11 @@ func TestKeysFollowEachOther(t *testing.T) {
 		t.Errorf("after years %d keys are published, want 4: half a year, the present one and the next", len(ids))
 	}
 }
+
+func TestTokensAreSignedAfterTheClockWasAhead(t *testing.T) {
+	w := newWorld(t, 3)
+	w.Pass(365 * 24 * time.Hour)
+	w.get(w.URL + "/oauth/keys")
+	w.Pass(-365 * 24 * time.Hour)
+	w.verify(w.enter().ID)
+}

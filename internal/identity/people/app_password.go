@@ -226,7 +226,7 @@ func (s *People) appUsed(ctx context.Context, personID, appID string) {
 	}
 	now := s.o.Now().UTC().Truncate(time.Second)
 	_, _ = appUseTable.Upsert(ctx, items, appID, func(last *lastUse, exists bool) error {
-		if exists && now.Sub(last.At) < seenEvery {
+		if exists && now.Sub(last.At).Abs() < seenEvery {
 			return db.SkipWrite
 		}
 		last.At = now

@@ -133,21 +133,3 @@ func eachBucket(v catalog.View, p *Person, visit func(*catalog.Bucket) error) er
 		}
 	}
 }
-
-// eraseLate erases those whose time is over.
-func (s *People) eraseLate(ctx context.Context) error {
-	v := s.o.Catalog.View()
-	r, _, err := rules(v)
-	if err != nil {
-		return err
-	}
-	var errs []error
-	err = eachPerson(v, func(p *Person) error {
-		over := p.State == Leaving && s.o.Now().After(r.Ends(p.Since))
-		if _, err := v.Account(p.Account); over || p.State == Erased && err == nil {
-			errs = append(errs, s.Erase(ctx, Actor{Name: "the cluster"}, p.ID))
-		}
-		return nil
-	})
-	return errors.Join(append(errs, err)...)
-}

@@ -132,7 +132,7 @@ func (s *People) OpenPrivateKey(
 }
 
 func (s *People) auditKeyUse(ctx context.Context, by Actor, use keyUse, opened *KeyPair) error {
-	if last, ok := s.keyUses.Get(use); ok && s.o.Now().Sub(last) < keyAuditInterval {
+	if last, ok := s.keyUses.Get(use); ok && s.o.Now().Sub(last).Abs() < keyAuditInterval {
 		return nil
 	}
 	_, err := s.changePerson(ctx, by, use.personID, func(e *edit, p *Person) error {

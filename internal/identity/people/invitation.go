@@ -418,8 +418,7 @@ func (s *People) AcceptRecovery(
 }
 
 // forgetInvitations drops what ended long ago.
-func (s *People) forgetInvitations(ctx context.Context) error {
-	now := s.o.Now()
+func (s *People) forgetInvitations(ctx context.Context, now time.Time) error {
 	return eachInvitation(s.o.Catalog.View(), func(i *Invitation) error {
 		if now.Sub(i.Ends) < invitationKept {
 			return nil

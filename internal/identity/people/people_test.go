@@ -48,8 +48,8 @@ func (w *world) pass(d time.Duration) {
 }
 
 // newWorld has one person, ada.
-func newWorld(t *testing.T) *world {
-	w := &world{T: t, parts: storetest.New(t), now: time.Now()}
+func newWorld(t *testing.T, options ...storetest.Option) *world {
+	w := &world{T: t, parts: storetest.New(t, options...), now: time.Now()}
 	w.People = people.New(people.Options{
 		Store: w.parts.Store, Catalog: w.parts.Catalog, Passwords: password.NewHasher(1 << 30), Now: w.clock,
 	})

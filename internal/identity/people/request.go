@@ -196,7 +196,7 @@ func (s *People) endRequest(ctx context.Context, one *Request) error {
 }
 
 // forgetRequests drops those that nobody has answered for long, with what strangers said about themselves.
-func (s *People) forgetRequests(ctx context.Context) error {
+func (s *People) forgetRequests(ctx context.Context, now time.Time) error {
 	if _, err := s.o.Store.Bucket(ctx, Bucket); errors.Is(err, store.ErrNoBucket) {
 		return nil // reading would make it, and a store that nobody uses yet stays empty
 	}
@@ -204,7 +204,7 @@ func (s *People) forgetRequests(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := requestTable.DeleteExpired(ctx, items, s.o.Now()); err != nil {
+	if err := requestTable.DeleteExpired(ctx, items, now); err != nil {
 		return fmt.Errorf("delete old membership requests: %w", err)
 	}
 	return nil

@@ -105,7 +105,7 @@ func (s *People) ResetLink(ctx context.Context, a Attempt) (p *Person, code stri
 			return err
 		}
 		// Whoever reads her other mailbox must not push her lost keys out by one reset after the other.
-		if p.resetMark() == "" || e.now.Sub(p.Reset.Asked) < resetLasts || len(p.LostKeys) >= lostKeysMax/2 {
+		if p.resetMark() == "" || e.now.Sub(p.Reset.Asked).Abs() < resetLasts || len(p.LostKeys) >= lostKeysMax/2 {
 			return ErrNotFound
 		}
 		p.Reset = &Reset{p.Reset.Address, e.now}

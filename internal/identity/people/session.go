@@ -201,7 +201,7 @@ func (s *People) using(ctx context.Context, find func(*store.Store) (*Session, e
 	if err != nil && !errors.Is(err, ErrCodeNeeded) && request.Doubtful() {
 		found, err = find(request)
 	}
-	if err == nil && s.o.Now().Sub(found.Seen) > seenEvery && !s.o.Gateway {
+	if err == nil && s.o.Now().Sub(found.Seen).Abs() > seenEvery && !s.o.Gateway {
 		s.seen(ctx, found)
 	}
 	return found, err

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"grange/internal/lib/timestamp"
 )
 
 // Failed logins are counted in memory, by each node for itself, so that an unauthenticated client causes no write. An
@@ -174,7 +176,7 @@ func (a *admittedGuess) obstacleLocked() (busy *failureCounter, delayed bool, er
 		if c == nil {
 			continue
 		}
-		if now.Before(c.refusedUntil) {
+		if timestamp.Pending(c.refusedUntil, now, maxBackoff) {
 			return nil, false, &SlowError{c.refusedUntil.Sub(now)}
 		}
 		places := max(1, rule.allowance-c.failures)

@@ -67,7 +67,7 @@ func (s *pushSubscriber) dropExpired(now time.Time) {
 	s.Subscriptions = slices.DeleteFunc(s.Subscriptions, func(one pushSubscription) bool {
 		return !one.Expires.After(now)
 	})
-	s.Created = slices.DeleteFunc(s.Created, func(at time.Time) bool { return now.Sub(at) >= time.Hour })
+	s.Created = slices.DeleteFunc(s.Created, func(at time.Time) bool { return now.Sub(at).Abs() >= time.Hour })
 }
 
 func (p *Pusher) partition(ctx context.Context) (db.Partition, error) {

@@ -20,6 +20,7 @@ import (
 	"grange/internal/lib/id"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/quorum"
+	"grange/internal/lib/timestamp"
 	"grange/internal/mail/mailbox"
 	"grange/internal/netx/webpush"
 	"grange/internal/store"
@@ -228,7 +229,7 @@ func (p *Pusher) tell(ctx context.Context, account id.Account, m changedMailbox)
 		if !s.Verified {
 			continue
 		}
-		if p.o.Now().Before(s.NotBefore) {
+		if timestamp.Pending(s.NotBefore, p.o.Now(), maxPushBackoff) {
 			p.retryLater(m.account)
 			continue
 		}

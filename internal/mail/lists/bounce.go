@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"grange/internal/lib/phrase"
+	"grange/internal/lib/timestamp"
 	"grange/internal/mail/message"
 	"grange/internal/mail/mta"
 	"grange/internal/mail/mta/dsn"
@@ -95,7 +96,8 @@ func (l *openList) countBounce(ctx context.Context, key string, status *dsn.Stat
 	now, disabled := l.now(), false
 	err = l.changeExisting(ctx, roster{who}, func(s *Subscriber) error {
 		disabled = false
-		if s.Status != Active || !s.LastBounce.Before(now.Truncate(day)) {
+		countedToday := !s.LastBounce.Before(now.Truncate(day)) && !timestamp.InFuture(s.LastBounce, now)
+		if s.Status != Active || countedToday {
 			return db.SkipWrite
 		}
 		if now.Sub(s.LastBounce) > bounceMemory {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"grange/internal/lib/phrase"
+	"grange/internal/lib/timestamp"
 	"grange/internal/mail/message"
 	"grange/internal/mail/mta"
 	"grange/internal/store/db"
@@ -110,7 +111,8 @@ func (l *openList) nextIssue(ctx context.Context) (issue *digestIssue, err error
 		var size int64
 		err = digestTable.ScanRows(ctx, tx, db.Query{Limit: maxDigestPosts}, func(row db.Row[digestItem]) error {
 			size += row.Value.Size
-			if !row.Value.Added.Before(l.periodStart()) || size > maxDigestBytes && len(next.Items) > 0 {
+			due := row.Value.Added.Before(l.periodStart()) || timestamp.InFuture(row.Value.Added, next.Date)
+			if !due || size > maxDigestBytes && len(next.Items) > 0 {
 				return db.StopScan
 			}
 			next.Items = append(next.Items, row.Key)

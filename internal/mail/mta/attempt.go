@@ -69,7 +69,7 @@ func (m *MTA) attempt(ctx context.Context, c *claim) error {
 	if finished, err := m.attemptList(ctx, v, c); finished {
 		return err
 	}
-	j, age := &c.Job, m.o.Now().Sub(c.Created)
+	j, age := &c.Job, m.ageOf(c)
 	refused, poison := 0, false
 	if len(j.Failed) == 0 { // else a notice is left over from the last attempt
 		try := m.tryServers
@@ -114,6 +114,15 @@ func (m *MTA) attempt(ctx context.Context, c *claim) error {
 		return c.Release(ctx, 0)
 	}
 	return c.Release(ctx, j.retryPause(age))
+}
+
+// ageOf is how long an entry has been queued. After a leap of the clock no entry is late, and none is given up.
+func (m *MTA) ageOf(c *claim) time.Duration {
+	age := m.o.Now().Sub(c.Created)
+	if !m.o.Store.TimeConfirmed() {
+		return min(age, warnAfter)
+	}
+	return age
 }
 
 // sort keeps in a job the recipients who wait or have failed. It counts those of the sender's own choice whom other
@@ -170,7 +179,7 @@ func (m *MTA) giveBack(ctx context.Context, v catalog.View, c *claim) error {
 	if err := m.tellMissed(ctx, v, j.Failed, c.Created); err != nil {
 		return err
 	}
-	if j.Keeper != (Owner{}) && m.o.Now().Sub(c.Created) < 2*giveUpAfter {
+	if j.Keeper != (Owner{}) && m.ageOf(c) < 2*giveUpAfter {
 		content, err := m.fetch(ctx, c)
 		if err != nil {
 			return err

@@ -146,7 +146,7 @@ type recent struct {
 
 // add counts, forgets what is older than a day, and gives the sums of the last hour and the last day.
 func (u *usage) add(now time.Time, sent, failed int) (hourly, daily period) {
-	u.Periods = slices.DeleteFunc(u.Periods, func(p period) bool { return now.Sub(p.Start) > day })
+	u.Periods = slices.DeleteFunc(u.Periods, func(p period) bool { return now.Sub(p.Start).Abs() > day })
 	if n := len(u.Periods); n == 0 || now.Sub(u.Periods[n-1].Start) > 10*time.Minute {
 		u.Periods = append(u.Periods, period{Start: now.UTC().Truncate(time.Second)})
 	}

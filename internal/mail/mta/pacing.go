@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"grange/internal/lib/lru"
+	"grange/internal/lib/timestamp"
 	"grange/internal/mail/mta/dsn"
 	"grange/internal/mail/mta/outbound"
 	"grange/internal/mail/mta/pace"
@@ -88,7 +89,7 @@ func (m *MTA) expireServers(ctx context.Context) error {
 func (m *MTA) gate(exit, destination string, bulk bool) queue.Gate {
 	lane, _ := m.pacing.lanes.Get(laneKey{exit, destination})
 	switch {
-	case lane.closedUntil.After(m.o.Now()):
+	case timestamp.Pending(lane.closedUntil, m.o.Now(), otherSiteTurn):
 		return queue.Gate{Server: destination}
 	case lane.server.Name == "":
 		return queue.Gate{}
@@ -110,7 +111,7 @@ func (m *MTA) sendPaced(ctx context.Context, c *claim, a *outbound.Attempt) ([]*
 	statuses, server := m.pacing.pool.Send(ctx, a, c.Bulk)
 	m.pacing.lanes.Put(laneKey{c.Exit, c.Destination}, laneState{server: server})
 	// When the sender is to be told that the message is late or has failed, waiting counts as an attempt.
-	age := m.o.Now().Sub(c.Created)
+	age := m.ageOf(c)
 	toBeTold := age > giveUpAfter || age > warnAfter && !c.Job.Warned && c.Job.Person != ""
 	if statuses[0] == pace.ErrBusy && !toBeTold {
 		return nil, errNotTried

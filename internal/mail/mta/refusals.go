@@ -63,7 +63,7 @@ func (l refusalList) avoidedSince(receiver, route, domain string, now time.Time)
 }
 
 func (l refusalList) current(now time.Time) refusalList {
-	return slices.DeleteFunc(l, func(r *Refusal) bool { return now.Sub(r.Last) > refusalShown })
+	return slices.DeleteFunc(l, func(r *Refusal) bool { return now.Sub(r.Last).Abs() > refusalShown })
 }
 
 // with adds a refusal in place of its forerunner. In a full list the oldest of an unknown receiver gives way, since

@@ -10,6 +10,7 @@ import (
 	"grange/internal/identity/people"
 	"grange/internal/lib/cadence"
 	"grange/internal/lib/panics"
+	"grange/internal/lib/timestamp"
 	"grange/internal/mail/mta/mtasts"
 )
 
@@ -83,6 +84,9 @@ type duty struct {
 // chores are done once an hour by one node, and each time while it knows of a problem.
 func (m *MTA) chores(ctx context.Context) error {
 	now, due := m.o.Now(), false
+	if !m.o.Store.TimeConfirmed() {
+		return nil
+	}
 	err := upsertRow(ctx, m, "chores", "duty", func(d *duty) bool {
 		since, known := now.Sub(d.Last).Abs(), m.problems.Load()
 		if due = since >= time.Hour || known == nil || len(*known) > 0; d.Node != m.o.Node {
@@ -98,7 +102,7 @@ func (m *MTA) chores(ctx context.Context) error {
 	m.problems.CompareAndSwap(nil, &[]Check{})
 	domains, err := m.Domains(ctx)
 	for _, d := range domains {
-		if d.NextKey == nil && now.Sub(d.Key.Since) > keyLife {
+		if d.NextKey == nil && (now.Sub(d.Key.Since) > keyLife || timestamp.InFuture(d.Key.Since, now)) {
 			err = errors.Join(err, m.RotateKey(ctx, itself, d.Name))
 		}
 	}

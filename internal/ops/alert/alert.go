@@ -14,6 +14,7 @@ import (
 	"grange/internal/lib/id"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/phrase"
+	"grange/internal/lib/timestamp"
 	"grange/internal/store/db"
 )
 
@@ -174,7 +175,8 @@ func (a *Alerts) tellLocked(ctx context.Context, t *Target, r Report, now time.T
 		m, entries = message{Type: typeProbe}, nil
 	case len(entries) > 0:
 		m = a.writerFor(t).troubles(entries)
-	case r.Majority && !t.NoLetter && t.Created.Before(letter.Began) && a.mu.ledger[letter.Finding.key()].Told[t.ID] == 0:
+	case r.Majority && !t.NoLetter && (t.Created.Before(letter.Began) || timestamp.InFuture(t.Created, now)) &&
+		a.mu.ledger[letter.Finding.key()].Told[t.ID] == 0:
 		m, entries = a.writerFor(t).letter(r, a.troublesLocked()), []Entry{letter}
 	default:
 		delete(a.mu.attempts, t.Name)

@@ -12,6 +12,7 @@ import (
 	"grange/internal/cluster/index/engine"
 	"grange/internal/cluster/index/item"
 	"grange/internal/cluster/index/object"
+	"grange/internal/lib/timestamp"
 	"grange/internal/ops/backup/backuppb"
 	"grange/internal/ops/backup/repo"
 )
@@ -253,7 +254,10 @@ func (j *Job) Forget(ctx context.Context, k Keep, names ...string) (f Forgotten,
 	if err != nil {
 		return f, err
 	}
-	gone, err := k.choose(all, names)
+	candidates := slices.DeleteFunc(slices.Clone(all), func(m Made) bool {
+		return len(names) == 0 && timestamp.InFuture(m.Began, time.Now()) // of unknown age: it stays, and displaces none
+	})
+	gone, err := k.choose(candidates, names)
 	if err != nil {
 		return f, err
 	}

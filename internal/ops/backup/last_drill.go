@@ -8,6 +8,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/format"
+	"grange/internal/lib/timestamp"
 	"grange/internal/ops/backup/repo"
 	"grange/internal/store/db"
 )
@@ -59,7 +60,8 @@ func (s *Schedule) drillIfDue(ctx context.Context, j *Job, backup repo.Name) (pa
 	if err != nil || s.DrillDays == 0 {
 		return err == nil, err
 	}
-	if last != nil && last.Failure == "" && time.Since(last.Ended).Abs() < time.Duration(s.DrillDays)*24*time.Hour-slack {
+	interval := time.Duration(s.DrillDays)*24*time.Hour - slack
+	if last != nil && last.Failure == "" && timestamp.Pending(last.Ended.Add(interval), time.Now(), interval) {
 		return true, nil
 	}
 	report, err := j.Drill(ctx, string(backup))

@@ -11,6 +11,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
+	"grange/internal/lib/timestamp"
 	"grange/internal/ops/backup/repo"
 	"grange/internal/ops/backup/target"
 )
@@ -115,7 +116,7 @@ func (s *Schedule) Due(v catalog.View, now time.Time) (bool, error) {
 	}
 	which, stamp, _ := strings.Cut(string(raw.Value), " ")
 	last, err := time.Parse(time.RFC3339, stamp)
-	return which != s.digest() || last.Before(s.moment(now)), err
+	return which != s.digest() || last.Before(s.moment(now)) || timestamp.InFuture(last, now), err
 }
 
 // digest tells schedules for other targets apart.
@@ -141,6 +142,9 @@ func (s *Schedule) Nightly(ctx context.Context, j *Job) error {
 	}
 	if passed, err := s.drillIfDue(ctx, j, made.Name); !passed || s.Keep == (Keep{}) {
 		return err
+	}
+	if !j.o.Store.TimeConfirmed() {
+		return nil
 	}
 	if _, err := j.Forget(ctx, s.Keep); err != nil || began.Weekday() != time.Sunday {
 		return err

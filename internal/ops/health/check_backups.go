@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"grange/internal/lib/redact"
+	"grange/internal/lib/timestamp"
 	"grange/internal/ops/backup"
 )
 
@@ -27,6 +28,9 @@ func checkBackupAge(last *backup.Last, scheduled bool, now time.Time) (all []Fin
 	}
 	if now.Sub(last.Ended) > limit {
 		all = append(all, Found(Degraded, "backup-old", now.Sub(last.Ended)).Advise(remedy))
+	}
+	if timestamp.InFuture(last.Ended, now) {
+		all = append(all, Found(Degraded, "backup-misdated").Advise(remedy))
 	}
 	if last.Unread > 0 {
 		all = append(all, Found(Degraded, "backup-incomplete", last.Unread).Advise("do.backup-again"))

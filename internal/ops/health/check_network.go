@@ -41,6 +41,17 @@ func CheckClock(skew time.Duration) []Finding {
 	return nil
 }
 
+// CheckClockLeap reports a leap of the cluster's clock that nobody has confirmed.
+func CheckClockLeap(leap time.Duration) []Finding {
+	switch {
+	case leap < 0:
+		return []Finding{Found(Degraded, "clock-leap.back", -leap).Advise("do.confirm-clock")}
+	case leap > 0:
+		return []Finding{Found(Degraded, "clock-leap.forward", leap).Advise("do.confirm-clock")}
+	}
+	return nil
+}
+
 // CheckClosedPorts reports the ports of a public address that other zones should reach, and do not.
 func CheckClosedPorts(a reach.AddressReport, closed []string) []Finding {
 	if len(closed) == 0 {

@@ -115,7 +115,7 @@ func (c *PostgresCluster) checkBackups(now time.Time) {
 		return // WAL is archived from the first backup on
 	case c.LastBackup == nil:
 		c.add(Found(Degraded, "postgres-backup-old.none", c.Name).Advise("do.postgres-read-primary-log", backupUnit))
-	case now.Sub(c.LastBackup.Ended) > nightlyOld:
+	case now.Sub(c.LastBackup.Ended).Abs() > nightlyOld:
 		c.add(Found(Degraded, "postgres-backup-old", c.Name, now.Sub(c.LastBackup.Ended)).
 			Advise("do.postgres-read-primary-log", backupUnit))
 	}

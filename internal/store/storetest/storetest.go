@@ -3,6 +3,7 @@ package storetest
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -171,4 +172,16 @@ func (p *Parts) Bucket(t testing.TB, name string) *catalog.Bucket {
 		t.Fatal(err)
 	}
 	return b
+}
+
+// WithClockLeap makes the time unconfirmed while leapt is set.
+func WithClockLeap(leapt *atomic.Bool) Option {
+	return func(o *Options) {
+		o.LockClock = func() time.Time {
+			if leapt.Load() {
+				return time.Time{}
+			}
+			return time.Now()
+		}
+	}
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"golang.org/x/net/publicsuffix"
+
+	"grange/internal/lib/timestamp"
 )
 
 // The limits of the cluster, each below that of Let's Encrypt (https://letsencrypt.org/docs/rate-limits/): 300 orders
@@ -37,9 +39,14 @@ func registered(name string) string {
 	return name
 }
 
+// isRecent reports that t lies within span before now.
+func isRecent(t, now time.Time, span time.Duration) bool {
+	return now.Sub(t) <= span && !timestamp.InFuture(t, now)
+}
+
 func within(times []time.Time, now time.Time, span time.Duration) (n int) {
 	for _, t := range times {
-		if now.Sub(t) <= span {
+		if isRecent(t, now, span) {
 			n++
 		}
 	}
@@ -51,7 +58,7 @@ func allowed(r *record, records []*record, now time.Time) *OrderError {
 	orders, news := 0, 0
 	for _, other := range records {
 		orders += within(other.Ordered, now, ordersWithin)
-		if !other.First.IsZero() && now.Sub(other.First) <= week && registered(other.Name) == registered(r.Name) {
+		if !other.First.IsZero() && isRecent(other.First, now, week) && registered(other.Name) == registered(r.Name) {
 			news++
 		}
 	}

@@ -207,7 +207,7 @@ func (m *Manager) enqueue(name string) (*pending, error) {
 	name = m.wildcard(name)
 	if r, err := load(m.o.Catalog.View(), name); err != nil {
 		return nil, err
-	} else if r.Failure != nil && m.o.Now().Before(r.Failure.Until) {
+	} else if r.isPaused(m.o.Now()) {
 		return nil, r.Failure
 	}
 	m.mu.Lock()

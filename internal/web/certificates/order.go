@@ -41,7 +41,7 @@ func (m *Manager) order(ctx context.Context, name string) error {
 		return errNoTime
 	case !r.due(now):
 		return nil
-	case r.Failure != nil && now.Before(r.Failure.Until):
+	case r.isPaused(now):
 		return r.Failure
 	}
 	others, err := all(v)
@@ -157,10 +157,10 @@ func (m *Manager) renew(ctx context.Context) error {
 	for _, r := range records {
 		switch served := m.serves(ctx, r.Name) == nil; {
 		case served && r.due(now):
-			if r.Failure == nil || !now.Before(r.Failure.Until) {
+			if !r.isPaused(now) {
 				due = append(due, r)
 			}
-		case served && !now.Before(r.Ask):
+		case served && (!now.Before(r.Ask) || r.Ask.After(r.Ends.Add(askAgainMax))): // or set by a clock that was ahead
 			older = append(older, r)
 		case !served && r.unused(now):
 			unused = append(unused, r)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/lib/timestamp"
 )
 
 const (
@@ -145,10 +146,15 @@ func (r *record) leaf() *x509.Certificate {
 // due tells that a certificate is to be ordered.
 func (r *record) due(now time.Time) bool { return len(r.Chain) == 0 || !now.Before(r.Renew) }
 
+// isPaused reports that the next order has to wait, because the last one failed.
+func (r *record) isPaused(now time.Time) bool {
+	return r.Failure != nil && timestamp.Pending(r.Failure.Until, now, askAgainMax)
+}
+
 // forget drops what does not count any more.
 func (r *record) forget(now time.Time) {
-	r.Ordered = slices.DeleteFunc(r.Ordered, func(t time.Time) bool { return now.Sub(t) > ordersWithin })
-	r.Issued = slices.DeleteFunc(r.Issued, func(t time.Time) bool { return now.Sub(t) > week })
+	r.Ordered = slices.DeleteFunc(r.Ordered, func(t time.Time) bool { return !isRecent(t, now, ordersWithin) })
+	r.Issued = slices.DeleteFunc(r.Issued, func(t time.Time) bool { return !isRecent(t, now, week) })
 }
 
 const (

@@ -105,7 +105,7 @@ func (c *Cached) Expired(now time.Time) bool {
 func Refresh(
 	ctx context.Context, r resolver.Resolver, web http.RoundTripper, domain string, known *Cached, now time.Time,
 ) (*Cached, error) {
-	resting := known != nil && now.Sub(known.Failed) < 5*time.Minute
+	resting := known != nil && now.Sub(known.Failed).Abs() < 5*time.Minute
 	if known != nil && known.Expired(now) {
 		known = nil
 	}
@@ -113,7 +113,8 @@ func Refresh(
 	id := fmt.Sprintf("%.32s", tags["id"])
 	if known != nil {
 		id = cmp.Or(id, known.ID)
-		resting = resting || id == known.ID && now.Sub(known.Fetched).Seconds() < float64(min(86400, known.MaxAgeSeconds/2))
+		age := now.Sub(known.Fetched).Abs()
+		resting = resting || id == known.ID && age.Seconds() < float64(min(86400, known.MaxAgeSeconds/2))
 	}
 	if id == "" || resting {
 		return known, nil

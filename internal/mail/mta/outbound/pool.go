@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"grange/internal/lib/lru"
+	"grange/internal/lib/timestamp"
 	"grange/internal/mail/mta/dsn"
 	"grange/internal/mail/mta/pace"
 )
@@ -74,7 +75,7 @@ func isTimeout(err error) bool {
 func (d *delivery) avoidedFailure(to server) *dsn.Status {
 	known, ok := d.pool.avoided.Get(networkPath{to.source, to.address})
 	switch {
-	case !ok || !known.until.After(d.pool.now()):
+	case !ok || !timestamp.Pending(known.until, d.pool.now(), avoidFor):
 		return nil
 	case known.failure.Host == "":
 		d.noteIPv4(to, ipv4Silent)

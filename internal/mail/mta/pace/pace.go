@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"grange/internal/lib/lru"
+	"grange/internal/lib/timestamp"
 	"grange/internal/mail/mta/dsn"
 )
 
@@ -60,6 +61,7 @@ type Pacer struct {
 
 // serverView is what this node has last seen of a server.
 type serverView struct {
+	used        time.Time
 	limit       int
 	spacing     time.Duration
 	nextMessage time.Time
@@ -80,9 +82,17 @@ func New(o Options) *Pacer {
 }
 
 func (p *Pacer) viewLocked(s Server) *serverView {
-	return p.views.GetOrCreate(s.Name, func() *serverView {
+	v := p.views.GetOrCreate(s.Name, func() *serverView {
 		return &serverView{limit: s.Connections, full: map[bool]time.Time{}}
 	})
+	now := p.o.Now()
+	if timestamp.InFuture(v.used, now) { // the clock was set back
+		v.nextMessage = now
+		v.recheck = now
+		clear(v.full)
+	}
+	v.used = now
+	return v
 }
 
 // update changes the stored state, and brings the view up to date. paused is the reply that has paused the server,

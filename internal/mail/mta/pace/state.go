@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"grange/internal/lib/timestamp"
 	"grange/internal/mail/mta/dsn"
 )
 
@@ -46,7 +47,9 @@ type Slot struct {
 
 // Expire drops the slots that were not renewed, and forgets an old throttle.
 func (s *State) Expire(now time.Time) {
-	s.Slots = slices.DeleteFunc(s.Slots, func(slot Slot) bool { return slot.Until.Before(now) })
+	s.Slots = slices.DeleteFunc(s.Slots, func(slot Slot) bool {
+		return slot.Until.Before(now) || timestamp.InFuture(slot.Until, now)
+	})
 	if now.Sub(s.Throttled).Abs() > throttleLasts {
 		*s = State{Slots: s.Slots}
 	}

@@ -27,6 +27,9 @@ type Claim[Job any] struct {
 func (q *Queue[Job]) try(ctx context.Context, key string) error {
 	c := &Claim[Job]{q: q}
 	err := q.update(ctx, key, func(e *Entry[Job]) action {
+		if q.o.Store.TimeConfirmed() {
+			e.redate(q.o.Now())
+		}
 		if e.Due.After(q.o.Now()) {
 			return leave
 		}

@@ -131,6 +131,7 @@ func (q *Queue[Job]) learn(changed []store.Item) (failure error) {
 			failure = err
 			continue
 		}
+		e.redate(q.o.Now())
 		if e.Node == q.o.Node {
 			e.Due = e.Due.Add(headStart)
 		}

@@ -67,6 +67,7 @@ type schedule struct {
 	later slotHeap
 	lanes map[groupKey]map[string]*slotHeap
 
+	lastSeen time.Time // of followClock
 	usage    Usage
 	contents map[contentKey]int // counts the entries of each
 }
@@ -121,6 +122,7 @@ func (c *schedule) take(s *slot) {
 
 // advance moves the entries that have become ready into their lanes.
 func (c *schedule) advance(now time.Time) {
+	c.followClock(now)
 	for c.later.Len() > 0 && !c.later[0].ready.After(now) {
 		s := c.later[0]
 		c.take(s)

@@ -5,11 +5,13 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	"grange/internal/lib/timestamp"
 	"grange/internal/ops/backup/backuppb"
 	"grange/internal/ops/backup/target"
 )
@@ -57,7 +59,7 @@ func (r *Repo) Commit(ctx context.Context, l *Lock, n Name, m *backuppb.Backup) 
 	return nil
 }
 
-// Names lists the complete backups, the oldest first.
+// Names lists the complete backups, the oldest first. Those that are dated in the future count as the oldest.
 func (r *Repo) Names(ctx context.Context) (names []Name, err error) {
 	err = r.target.List(ctx, backupFolder, func(f target.File) error {
 		if n := Name(strings.TrimPrefix(f.Name, backupFolder)); !n.Time().IsZero() {
@@ -67,6 +69,9 @@ func (r *Repo) Names(ctx context.Context) (names []Name, err error) {
 	})
 	if err != nil {
 		return nil, fmt.Errorf("list the backups at %s: %w", r.target, err)
+	}
+	if i := slices.IndexFunc(names, func(n Name) bool { return timestamp.InFuture(n.Time(), time.Now()) }); i > 0 {
+		names = slices.Concat(names[i:], names[:i])
 	}
 	return names, nil
 }
