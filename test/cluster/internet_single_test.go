@@ -44,7 +44,7 @@ func TestSingleSitePublishesOnlyAPublicAddress(t *testing.T) {
 	must(t, node.Wait())
 }
 
-func TestNodeOfTheLastReleaseIsLeftInPeace(t *testing.T) {
+func TestNodeOfAReleaseWithoutProbesIsLeftInPeace(t *testing.T) {
 	sideBySide(t, normalLoad)
 	w := internet.New(t)
 	start := func(name, program string, flags ...string) *internet.Node {
@@ -53,7 +53,7 @@ func TestNodeOfTheLastReleaseIsLeftInPeace(t *testing.T) {
 		return site.Machine.StartNode(program, append(flags, "--zone", name, "--name", name, "--capacity", "10GiB",
 			"--web-listen", ":80", "--s3-listen", "127.0.0.1:3900", "--rpc-public-addr", site.Address.String()+":3901")...)
 	}
-	old := start("lyon", release(t, lastRelease))
+	old := start("lyon", release(t, formatFourRelease))
 	invite := func() string { return strings.TrimSpace(old.Run("node", "invite", "--accept")) }
 	start("nantes", binary, "--join", invite())
 	brest := start("brest", binary, "--join", invite())

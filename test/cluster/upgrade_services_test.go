@@ -250,11 +250,19 @@ func newEncryptionKey() string {
 	return base64.StdEncoding.EncodeToString(key) + "\n"
 }
 
-// An encrypted cluster of the last release gets data in every service. It is upgraded node by node, rolled back, and
-// upgraded again, and every mix of the two programs reads all data and writes more. Then the upgrade is finished and
-// the key is rotated. A backup that the last release made still passes the drill.
 func TestEveryServiceKeepsItsDataThroughUpgradeRollbackAndKeyRotation(t *testing.T) {
-	old := release(t, lastRelease)
+	upgradeEveryService(t, lastRelease)
+}
+
+func TestEveryServiceKeepsItsDataThroughAnUpgradeThatSkipsARelease(t *testing.T) {
+	upgradeEveryService(t, formatFourRelease)
+}
+
+// upgradeEveryService gives an encrypted cluster of a release data in every service. It is upgraded node by node,
+// rolled back, and upgraded again, and every mix of the two programs reads all data and writes more. Then the upgrade
+// is finished and the key is rotated. A backup that the release made still passes the drill.
+func upgradeEveryService(t *testing.T, commit string) {
+	old := release(t, commit)
 	sideBySide(t, normalLoad)
 	u := &serviceUser{t: t}
 	firstKey, secondKey := newEncryptionKey(), newEncryptionKey()
@@ -292,11 +300,13 @@ func TestEveryServiceKeepsItsDataThroughUpgradeRollbackAndKeyRotation(t *testing
 		}
 		must(t, u.prints(first, "backup "+repository, "has")) // each program goes on from the other's backup
 	}
-	must(t, u.prints(first, "status", "key rotation begins when the upgrade is finished"))
-	for _, command := range []string{
-		"dns zone add example.org", "config set console.name=Choir", "list create garden@example.org --owner ada",
-		"mail allow add friends.example",
-	} {
+	needNewerFormat := []string{"restore " + repository}
+	if commit == formatFourRelease {
+		must(t, u.prints(first, "status", "key rotation begins when the upgrade is finished"))
+		needNewerFormat = append(needNewerFormat, "dns zone add example.org", "config set console.name=Choir",
+			"list create garden@example.org --owner ada", "mail allow add friends.example")
+	}
+	for _, command := range needNewerFormat {
 		if err := u.run(first, command); err == nil || !strings.Contains(err.Error(), "not before all nodes") {
 			t.Errorf("%s, while a rollback is possible: %v", command, err)
 		}

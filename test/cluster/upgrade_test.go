@@ -16,7 +16,7 @@ import (
 )
 
 // The releases that clusters are upgraded from. The default of scripts/previous-release is the last one.
-const firstRelease, lastRelease = "0af300d", ""
+const firstRelease, formatFourRelease, lastRelease = "0af300d", "b3b37c3", ""
 
 // release builds the program of an earlier release.
 func release(t *testing.T, commit string) string {
