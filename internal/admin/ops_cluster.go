@@ -130,6 +130,21 @@ var (
 		Summary:    "Restore the quorum by permanently removing the lost nodes.",
 		Permission: access.AdminManageNodes,
 	})
+	OpGeneration = declare[NoBody, Generation](layoutSection, Endpoint{
+		Name: "Generation", Method: "GET", Path: "/v1/generation",
+		Summary:    "Get the history generation, and count the share links that an earlier restore disabled.",
+		Permission: access.AdminManageBackups,
+	})
+	OpRaiseGeneration = declare[NoBody, Generation](layoutSection, Endpoint{
+		Name: "RaiseGeneration", Method: "POST", Path: "/v1/generation",
+		Summary:    "Raise the history generation, so that clients resynchronize.",
+		Permission: access.AdminManageBackups,
+	})
+	OpPruneLinks = declare[NoBody, Generation](layoutSection, Endpoint{
+		Name: "PruneLinks", Method: "POST", Path: "/v1/generation/prune-links",
+		Summary:    "Delete the share links that an earlier restore disabled.",
+		Permission: access.AdminManageBackups,
+	})
 	OpReadStale = declare[StaleReads, NoBody](layoutSection, Endpoint{
 		Name: "ReadStale", Method: "PUT", Path: "/v1/recovery/reads",
 		Summary:    "Allow or forbid stale reads on this node while there is no quorum.",

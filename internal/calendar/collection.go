@@ -58,7 +58,7 @@ func (h *Home) describe(a *account, one *head, r Right) *Collection {
 // generation changes when a client cannot be told the difference: after a restore, or when she sees other events.
 func (c *Collection) generation(a *account) string {
 	b := a.items.Bucket
-	return hashed(c.ID, fmt.Sprint(b.ID, b.Config[store.RestoredDocument], c.Right == Own))[:12]
+	return hashed(c.ID, fmt.Sprint(b.ID, store.HistoryMark(b), c.Right == Own))[:12]
 }
 
 // collection is ErrNotFound unless she has a right in it.

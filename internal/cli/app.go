@@ -82,6 +82,7 @@ production, and "grange status" to check the cluster.
 		a.webhookCommand(), a.alertCommand(), a.routeCommand(), a.mailCommand(), a.listCommand(),
 		a.workerCommand(), a.runCommand(), a.leaseCommand(), a.postgresCommand(), a.etcdCommand(),
 		a.nodeCommand(), a.layoutCommand(), a.diskCommand(), a.upgradeCommand(), a.recoverCommand(),
+		a.generationCommand(),
 		a.backupCommand(), a.restoreCommand(), a.migrateCommand(), a.exportCommand(),
 		a.setupCommand(), a.dnsCommand(), a.reachCommand(), a.clockCommand(),
 		a.inspectCommand(), a.benchCommand(), a.presignCommand(), a.versionCommand(),

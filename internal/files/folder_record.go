@@ -64,6 +64,12 @@ func readFolderRecord(b *catalog.Bucket) (*folderRecord, error) {
 	return &folderRecord{Bucket: b.Name}, nil
 }
 
+// IsHome reports whether a bucket, read with its documents, is a person's "My files".
+func IsHome(b *catalog.Bucket) bool {
+	record, err := readFolderRecord(b)
+	return err == nil && record.Home
+}
+
 func (s *shareRecord) hasEnded(now time.Time) bool { return !s.Ends.IsZero() && !now.Before(s.Ends) }
 
 // findShare returns the first share that matches, or nil.

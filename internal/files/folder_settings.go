@@ -117,16 +117,19 @@ func (f *Files) createNamed(ctx context.Context, p *people.Person, account id.Ac
 	if err := f.o.Store.KeepVersions(ctx, b, trashRule, KeepDays); err != nil {
 		return err
 	}
-	if name == "" && account == p.Account {
-		return nil
+	if name != "" || account != p.Account {
+		err = unlessNotYet(f.changeFolderRecord(ctx, b.ID, func(record *folderRecord) error {
+			record.Name = name
+			if account != p.Account {
+				record.Members = new(WriteAccess)
+			}
+			return nil
+		}))
 	}
-	return unlessNotYet(f.changeFolderRecord(ctx, b.ID, func(record *folderRecord) error {
-		record.Name = name
-		if account != p.Account {
-			record.Members = new(WriteAccess)
-		}
-		return nil
-	}))
+	if err != nil || account != p.Account {
+		return err
+	}
+	return f.reclaimName(ctx, p, b, cmp.Or(name, bucket))
 }
 
 func unlessNotYet(err error) error {
@@ -168,7 +171,7 @@ func (f *Files) EnsureHome(ctx context.Context, p *people.Person) (TopFolder, er
 		}
 	}
 	ctx = barrier.Unshared(ctx)
-	b, err := f.homeBucket(ctx, p)
+	b, err := f.homeBucket(ctx, p, all)
 	if err != nil {
 		return TopFolder{}, fmt.Errorf("make the home folder of %s: %w", p.Name, err)
 	}
@@ -196,7 +199,10 @@ func (f *Files) EnsureHome(ctx context.Context, p *people.Person) (TopFolder, er
 
 // homeBucket finds or makes the bucket of a home folder. The first names are the same at all nodes, so that concurrent
 // calls agree.
-func (f *Files) homeBucket(ctx context.Context, p *people.Person) (*catalog.Bucket, error) {
+func (f *Files) homeBucket(ctx context.Context, p *people.Person, all []TopFolder) (*catalog.Bucket, error) {
+	if len(all) > 0 && all[0].Home {
+		return all[0].Bucket, nil
+	}
 	sum := sha256.Sum256(p.Account[:])
 	for _, name := range []string{defaultBucket(p.Name), fmt.Sprintf("home-%x", sum[:8]), generateBucketName("home")} {
 		if catalog.ValidBucketName(name) != nil {

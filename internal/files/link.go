@@ -155,12 +155,15 @@ func (t *Tree) Links(ctx context.Context) (found []*Link, err error) {
 	if err != nil {
 		return nil, err
 	}
-	err = storedLinks.Scan(ctx, all, "", func(_ string, l *Link) error {
-		if t.files.o.Now().Before(l.Ends) {
-			found = append(found, l)
-		}
+	var rows []db.Row[Link]
+	err = storedLinks.ScanRows(ctx, all, db.Query{}, func(row db.Row[Link]) error {
+		rows = append(rows, row)
 		return nil
 	})
+	if err != nil {
+		return nil, err
+	}
+	found, err = t.files.usableLinks(ctx, all, rows...)
 	slices.SortFunc(found, func(a, b *Link) int { return b.Created.Compare(a.Created) })
 	return found, err
 }
@@ -244,11 +247,18 @@ func (f *Files) Link(ctx context.Context, code string) (*Link, error) {
 	if err != nil {
 		return nil, err
 	}
-	l, err := storedLinks.Get(ctx, all, linkKey(code))
-	if errors.Is(err, db.ErrNotFound) || err == nil && !f.o.Now().Before(l.Ends) {
+	row, err := storedLinks.GetRow(ctx, all, linkKey(code))
+	if errors.Is(err, db.ErrNotFound) {
 		return nil, ErrNoLink
 	}
-	return l, err
+	if err != nil {
+		return nil, err
+	}
+	usable, err := f.usableLinks(ctx, all, row)
+	if len(usable) == 0 {
+		return nil, cmp.Or(err, ErrNoLink)
+	}
+	return usable[0], nil
 }
 
 // Admit gives a pass to a visitor who knows the password, if the link has one. Wrong ones slow her down as they do at
@@ -319,6 +329,9 @@ func (f *Files) openAsMaker(ctx context.Context, l *Link, r Request) (*Tree, *pe
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := store.CheckNoRestore(v); err != nil {
+		return nil, nil, err
+	}
 	b, err := v.Bucket(l.Bucket) // by its number: another bucket may have its name by now
 	if err != nil {
 		return nil, nil, err
@@ -329,7 +342,7 @@ func (f *Files) openAsMaker(ctx context.Context, l *Link, r Request) (*Tree, *pe
 
 // Tidy forgets the links and shares that have ended, or lead to what is gone.
 func (f *Files) Tidy(ctx context.Context) error {
-	return errors.Join(f.cleanUpLinks(ctx), f.cleanUpShares(ctx))
+	return errors.Join(f.cleanUpLinks(ctx), f.cleanUpShares(ctx), f.redactMounts(ctx))
 }
 
 func (f *Files) cleanUpLinks(ctx context.Context) error {
@@ -341,6 +354,9 @@ func (f *Files) cleanUpLinks(ctx context.Context) error {
 		v, err := f.o.Store.Catalog(ctx) // newer than the partition, so it knows the bucket that the links lead into
 		if err != nil {
 			return err
+		}
+		if store.CheckNoRestore(v) != nil {
+			return nil //nolint:nilerr // the missing buckets are yet to come
 		}
 		return storedLinks.DeleteWhere(ctx, links, func(_ string, l *Link) bool {
 			_, err := v.Bucket(l.Bucket)

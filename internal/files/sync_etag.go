@@ -53,6 +53,9 @@ func syncBucketName(of id.Account) string {
 	return fmt.Sprintf("%ssync-%x", store.ServicePrefix, of[:16])
 }
 
+// IsSyncBucket reports whether a bucket holds the sync state of an account.
+func IsSyncBucket(name string) bool { return strings.HasPrefix(name, store.ServicePrefix+"sync-") }
+
 // syncRows returns the partition with the change counters and file IDs of the tree's bucket, and makes its bucket.
 func (t *Tree) syncRows(ctx context.Context) (db.Partition, error) {
 	s := t.files.o.Store // the tree's own has a view of the catalog without a bucket that is made now
@@ -179,8 +182,7 @@ func (t *Tree) openSyncIndex(ctx context.Context) (*SyncIndex, error) {
 	return &SyncIndex{
 		tree: t, rows: rows, state: bucketState{state.Seq, state.Versions}, counters: map[string]uint64{},
 		stats: state.BucketStats, ids: newIDReader(t, rows),
-		rights: hashOf(t.ID(), t.Bucket.ID, t.Top().Access, t.Bucket.Config["policy"],
-			rows.Bucket.Config[store.RestoredDocument]),
+		rights: hashOf(t.ID(), t.Bucket.ID, t.Top().Access, t.Bucket.Config["policy"], store.HistoryMark(rows.Bucket)),
 	}, nil
 }
 

@@ -59,9 +59,9 @@ func (r *seenRecord) observe(folders []TopFolder) {
 	}
 }
 
-// Fingerprint changes when one of the person's folders comes back from a backup, or her home folder is replaced. The
-// desktop app then uploads what the server lacks, where it would otherwise delete it. Folders that come and go do not
-// change it.
+// Fingerprint changes with the history generation, when one of the person's folders is restored alone, and when her
+// home folder is replaced. The desktop app then uploads what the server lacks, where it would otherwise delete it.
+// Folders that come and go do not change it.
 func (v *SyncView) Fingerprint(ctx context.Context) (string, error) {
 	if v.fingerprint != "" {
 		return v.fingerprint, nil
@@ -70,7 +70,6 @@ func (v *SyncView) Fingerprint(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	restored := x.rows.Bucket.Config[store.RestoredDocument]
 	var restores uint64
 	_, err = seenRecords.Upsert(ctx, x.rows.WithoutQuota(), seenKey, func(r *seenRecord, _ bool) error {
 		r.observe(v.others)
@@ -80,6 +79,6 @@ func (v *SyncView) Fingerprint(ctx context.Context) (string, error) {
 	if err != nil && !errors.Is(err, store.ErrNoSpace) { // full disks must not stop a listing
 		return "", fmt.Errorf("record the folders that apps have seen: %w", err)
 	}
-	v.fingerprint = hashOf(v.home.Bucket.ID, restored, restores)
+	v.fingerprint = hashOf(v.home.Bucket.ID, store.HistoryMark(x.rows.Bucket), restores)
 	return v.fingerprint, nil
 }

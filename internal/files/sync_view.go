@@ -13,10 +13,6 @@ import (
 	"grange/internal/store"
 )
 
-// cameraFolders are where the phone apps put the camera's pictures by default. No folder that others can read is shown
-// under such a name, or whoever shares a folder "Photos" with a member would receive all her pictures.
-var cameraFolders = []string{"instantupload", "photos", "camera"}
-
 // SyncView is all of a person's files as one tree, which is what a sync app needs. Its root is her home folder, so an
 // app can create files and folders at the top. Her other top folders appear in the root as mounts.
 //
@@ -31,7 +27,8 @@ type SyncView struct {
 	trees   map[string]*Tree // by folder ID
 	indexes map[*Tree]*SyncIndex
 
-	fingerprint string // "" until Fingerprint has found it
+	displaced   map[string]string // see HomePath
+	fingerprint string            // "" until Fingerprint has found it
 }
 
 // SyncMount is a top folder in a SyncView.
@@ -51,7 +48,10 @@ func (f *Files) OpenSyncView(ctx context.Context, p *people.Person, r Request) (
 	if err != nil {
 		return nil, fmt.Errorf("list the top folders: %w", err)
 	}
-	v := &SyncView{files: f, person: p, request: r, trees: map[string]*Tree{}, indexes: map[*Tree]*SyncIndex{}}
+	v := &SyncView{
+		files: f, person: p, request: r, trees: map[string]*Tree{}, indexes: map[*Tree]*SyncIndex{},
+		displaced: map[string]string{},
+	}
 	if len(all) > 0 && all[0].Home {
 		v.home = all[0]
 	} else if v.home, err = f.EnsureHome(ctx, p); err != nil {
@@ -123,71 +123,6 @@ func (v *SyncView) prefetchAll(ctx context.Context) {
 	for _, top := range append([]TopFolder{v.home}, v.others...) {
 		v.files.o.Store.Prefetch(ctx, top.Bucket.Name, syncBucketName(top.Bucket.Account))
 	}
-}
-
-// Mounts returns the top folders other than the home folder. What is stored in the home folder keeps its name: a mount
-// that would hide it gets its owner's name or a number added.
-func (v *SyncView) Mounts(ctx context.Context) ([]SyncMount, error) {
-	if v.mounts != nil {
-		return v.mounts, nil
-	}
-	home, err := v.Open(ctx, v.Home())
-	if err != nil {
-		return nil, err
-	}
-	taken := map[string]bool{}
-	for _, top := range v.others {
-		taken[top.Name] = true
-	}
-	mounts := make([]SyncMount, len(v.others))
-	for i, top := range v.others {
-		name, err := mountName(ctx, home, top, taken)
-		if err != nil {
-			return nil, fmt.Errorf("name a mount: %w", err)
-		}
-		taken[name] = true
-		mounts[i] = SyncMount{Prefix: name + "/", Folder: top}
-	}
-	v.mounts = mounts
-	return mounts, nil
-}
-
-// mountName finds the first free name for a top folder. taken has the names of all top folders and earlier mounts.
-func mountName(ctx context.Context, home *Tree, top TopFolder, taken map[string]bool) (string, error) {
-	const maxAttempts = 1000
-	for attempt := range maxAttempts {
-		name := top.Name
-		switch {
-		case attempt == 0 && top.Kind != OwnFolder && slices.Contains(cameraFolders, strings.ToLower(name)):
-			continue
-		case attempt == 1 && top.Kind != OwnFolder:
-			name += " (" + strings.ReplaceAll(top.Owner, "/", "-") + ")"
-		case attempt > 0:
-			name += fmt.Sprintf(" (%d)", attempt+1)
-		}
-		if attempt > 0 && taken[name] {
-			continue
-		}
-		if found, err := home.Stat(ctx, name); found == nil {
-			return name, err
-		}
-	}
-	return "", ErrTooMany
-}
-
-// Resolve splits a path of the view into its mount and the path in that mount's tree.
-func (v *SyncView) Resolve(ctx context.Context, path string) (m SyncMount, inTree string, err error) {
-	first, rest, _ := strings.Cut(path, "/")
-	if !slices.ContainsFunc(v.others, func(top TopFolder) bool { return strings.HasPrefix(first, top.Name) }) {
-		return v.Home(), path, nil
-	}
-	mounts, err := v.Mounts(ctx)
-	for _, m := range mounts {
-		if m.Prefix == first+"/" {
-			return m, rest, nil
-		}
-	}
-	return v.Home(), path, err
 }
 
 // RootETag is the ETag of the view's root. It changes with every mount's content, name and rights. The cost does not

@@ -64,28 +64,15 @@ func (top TopFolder) IsShare() bool { return top.Kind == SharedFolder }
 // IsManaged reports whether she owns the folder, or manages the group that does.
 func (top TopFolder) IsManaged() bool { return top.Access == ManageAccess }
 
-// TopFolders lists what a person can open: her home, her other folders, those of her groups, and what was shared with
-// her. It reads only the catalog.
-func (f *Files) TopFolders(ctx context.Context, p *people.Person) ([]TopFolder, error) {
-	v, err := f.o.Store.Catalog(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return f.topFoldersIn(v, p)
-}
-
-func (f *Files) topFoldersIn(v catalog.View, p *people.Person) ([]TopFolder, error) {
-	r, err := f.rightsOf(v, p.ID)
-	if err != nil {
-		return nil, err
-	}
+// accessibleFolders lists what a person can open, under the folders' own names.
+func (f *Files) accessibleFolders(r *personRights) ([]TopFolder, error) {
 	accounts, err := r.accountsToSearch()
 	if err != nil {
 		return nil, err
 	}
 	var all []TopFolder
 	for _, account := range accounts {
-		err := eachFolderRecord(v, account, func(b *catalog.Bucket, record *folderRecord) error {
+		err := eachFolderRecord(r.View, account, func(b *catalog.Bucket, record *folderRecord) error {
 			found, err := f.foldersIn(r, b, record)
 			all = append(all, found...)
 			return err
@@ -94,8 +81,11 @@ func (f *Files) topFoldersIn(v catalog.View, p *people.Person) ([]TopFolder, err
 			return nil, err
 		}
 	}
-	assumeHome(all, r.person)
-	makeNamesUnique(all)
+	return all, nil
+}
+
+// sortForListing puts the home first, and the other folders by kind and name.
+func sortForListing(all []TopFolder) {
 	collator, keys := newNameCollator(), make(map[string][]byte, len(all))
 	for i := range all {
 		keys[all[i].ID] = collator.key(all[i].Name)
@@ -103,7 +93,6 @@ func (f *Files) topFoldersIn(v catalog.View, p *people.Person) ([]TopFolder, err
 	slices.SortStableFunc(all, func(a, b TopFolder) int {
 		return cmp.Or(cmp.Compare(a.rank(), b.rank()), bytes.Compare(keys[a.ID], keys[b.ID]))
 	})
-	return all, nil
 }
 
 // assumeHome marks the bucket that EnsureHome would choose, if the person has it and has no home yet.
@@ -174,36 +163,6 @@ func eachFolderRecord(v catalog.View, account id.Account, visit func(*catalog.Bu
 // foldName is the same for names that a case-insensitive file system cannot tell apart.
 func foldName(name string) string { return strings.ToLower(norm.NFC.String(name)) }
 
-// makeNamesUnique adds the owner, and if need be a number, to names that are taken. Her own folders choose first, then
-// those of groups, then shares, each by age: so nobody can take a name from her by sharing something.
-func makeNamesUnique(all []TopFolder) {
-	slices.SortFunc(all, func(a, b TopFolder) int {
-		return cmp.Or(cmp.Compare(a.Kind, b.Kind), a.Created.Compare(b.Created), cmp.Compare(a.ID, b.ID))
-	})
-	ids := make(map[string]bool, len(all)) // OpenNamed tries these first
-	for i := range all {
-		ids[all[i].ID] = true
-	}
-	taken := make(map[string]bool, len(all))
-	for i := range all {
-		top := &all[i]
-		plain := asFileName(top.Name)
-		name := plain
-		for n := 1; name != top.ID && (ids[name] || taken[foldName(name)]); n++ {
-			switch {
-			case top.Kind == OwnFolder:
-				name = fmt.Sprintf("%s (%d)", plain, n+1)
-			case n == 1:
-				name = fmt.Sprintf("%s (%s)", plain, asFileName(top.Owner))
-			default:
-				name = fmt.Sprintf("%s (%s %d)", plain, asFileName(top.Owner), n)
-			}
-		}
-		top.Name = name
-		taken[foldName(name)] = true
-	}
-}
-
 // asFileName replaces what cannot stand in one element of a path.
 func asFileName(text string) string {
 	if strings.Trim(text, ".") == "" {
@@ -248,29 +207,6 @@ func (f *Files) Open(ctx context.Context, p *people.Person, folderID string, r R
 	return t, nil
 }
 
-// OpenNamed is Open for drives, which know a folder by its name in TopFolders. Its ID works too.
-func (f *Files) OpenNamed(ctx context.Context, p *people.Person, name string, r Request) (*Tree, error) {
-	f.PrefetchNamed(ctx, p, name)
-	t, err := f.Open(ctx, p, name, r)
-	if !errors.Is(err, ErrNotFound) {
-		return t, err
-	}
-	all, err := f.TopFolders(ctx, p)
-	if err != nil {
-		return nil, err
-	}
-	top := findNamed(all, name)
-	if top == nil {
-		return nil, ErrNotFound
-	}
-	t, err = f.Open(ctx, p, top.ID, r)
-	if err != nil {
-		return nil, err
-	}
-	t.top.Name = top.Name
-	return t, nil
-}
-
 // findNamed finds a folder by its name, in whichever Unicode form; nil: there is none.
 func findNamed(all []TopFolder, name string) *TopFolder {
 	name = norm.NFC.String(name)
@@ -280,21 +216,6 @@ func findNamed(all []TopFolder, name string) *TopFolder {
 		}
 	}
 	return nil
-}
-
-// PrefetchNamed is Prefetch for a name that OpenNamed takes. It goes by what this node remembers. p may be nil.
-func (f *Files) PrefetchNamed(ctx context.Context, p *people.Person, name string) {
-	if !f.o.Store.PrefetchPays(ctx) {
-		return
-	}
-	if p != nil {
-		remembered := f.o.Catalog.View()
-		if _, err := f.findTopFolder(remembered, p, name); err != nil {
-			all, _ := f.topFoldersIn(remembered, p) // a failure only costs time
-			name = cmp.Or(findNamed(all, name), &TopFolder{}).ID
-		}
-	}
-	f.Prefetch(ctx, name)
 }
 
 // ID is the ID of the top-level folder, for Files.Open and for URLs.

@@ -101,6 +101,7 @@ func (n *node) buildStore(context.Context) error {
 		Store: n.store, Catalog: n.catalog, People: n.people, Passwords: n.passwords, Now: n.clocks.NowOrLocal,
 		Spool: spool.New(n.c.DataDir, n.budget.documents/8, files.SpoolBytes), Logger: n.log,
 	})
+	n.run("mount names", n.storeMountNames)
 	n.thumbnails = thumbnail.New(thumbnail.Options{Store: n.store, Memory: n.budget.pictures, Logger: n.log})
 	n.openMailboxes()
 	n.hosts = &signin.Hosts{

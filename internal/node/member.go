@@ -59,7 +59,7 @@ func (n *node) startGroups(ctx context.Context) error {
 	})
 	n.recovery = recovery.NewCoordinator(recovery.Options{
 		Self: n.dir.Node, Store: n.storage.Meta, Groups: n.groups, Catalog: n.catalog, Members: n.members, Network: n.rpc,
-		Freshness: n.upToDate, Restart: n.restartSoon, Logger: n.log,
+		Freshness: n.upToDate, RaiseGeneration: store.RaiseGeneration, Restart: n.restartSoon, Logger: n.log,
 	})
 	n.localGroups = localgroups.New(localgroups.Options{
 		Self: n.dir.Node, Host: n.groups, Store: n.storage.Meta, Catalog: n.catalog, Rollbacks: n.rolledBack,
@@ -117,6 +117,9 @@ func (n *node) enterCluster(ctx context.Context) (err error) {
 	if err := n.localGroups.OpenStored(); err != nil {
 		return err
 	}
+	if err := n.recovery.BeginGeneration(ctx); err != nil {
+		return err
+	}
 	n.run("recovery of the catalog", n.recovery.Finish)
 	n.run("trust in the data directory", n.trustDirectory)
 	n.members.Watch(n.localGroups.Follow)
@@ -163,7 +166,8 @@ func (n *node) meetCluster(ctx context.Context) (err error) {
 // end.
 func (n *node) makeCluster(ctx context.Context) (err error) {
 	first := catalog.Node{ID: n.dir.Node, Zone: n.c.Zone, Address: n.endpoint.Address(), Version: Version()}
-	if n.cluster, err = n.catalog.Init(ctx, catalog.InitOptions{First: first}); err != nil {
+	n.cluster, err = n.catalog.Init(ctx, catalog.InitOptions{First: first, LastBucket: catalog.RandomBucketBase()})
+	if err != nil {
 		return err
 	}
 	if err := n.dir.Join(n.cluster.ID); err != nil {

@@ -16,6 +16,7 @@ import (
 	"grange/internal/node/status"
 	"grange/internal/node/telemetry"
 	"grange/internal/s3"
+	"grange/internal/store"
 )
 
 // adminAPI is the handler of the admin API: one that tells why the node cannot start yet, and later the whole API.
@@ -50,9 +51,10 @@ func (n *node) openAdminAPI() {
 		Status: n.status, People: n.people, LoginClients: n.people, PeopleURL: n.urls.ConsoleURL, Alerts: n.alerts,
 		Lists: n.lists, Leases: n.leases, Postgres: n.postgres, ClusterCA: n.clusterCA, ConfirmTime: n.confirmTime,
 		Mail: n.mta, Sites: n.sites, Objects: n.store, SiteURL: n.urls.SiteURL, DNSNames: n.urls.DNSNames,
-		DNSServices:  func(ctx context.Context) ([]admin.DNSService, error) { return n.urls.DNSServices(ctx, n.mta) },
-		AddAddresses: func(d *admin.DNS) { n.urls.AddAdvice(d, n.reach.Snapshot()) },
-		Reachability: n.reach.Describe, Affairs: n.affairs, Zones: n.dns, Providers: n.providers, Ready: n.ready,
+		RaiseGeneration: func(ctx context.Context) error { return store.RaiseGeneration(ctx, n.catalog) },
+		DNSServices:     func(ctx context.Context) ([]admin.DNSService, error) { return n.urls.DNSServices(ctx, n.mta) },
+		AddAddresses:    func(d *admin.DNS) { n.urls.AddAdvice(d, n.reach.Snapshot()) },
+		Reachability:    n.reach.Describe, Affairs: n.affairs, Zones: n.dns, Providers: n.providers, Ready: n.ready,
 		Names: n.observer.Names.Current, DrainDisk: n.drainDisk, AskPrograms: n.askPrograms, ReloadRoutes: n.routes.Reload,
 		DescribeTCPRoutes: n.describeTCPRoutes,
 		OwnHost:           n.urls.OwnHost, Hostnames: n.urls.Hostnames(), History: n.history.Gather,

@@ -36,6 +36,7 @@ func (n *node) status(ctx context.Context) admin.Status {
 		s.Findings = append(s.Findings, status.RouteFindings(ctx, n.catalog.View(), n.routes.Router)...)
 		s.Findings = append(s.Findings,
 			status.TCPRouteFindings(ctx, n.catalog.View(), n.routes.Router, n.members.State())...)
+		s.Findings = append(s.Findings, status.ReferenceFindings(ctx, n.catalog.View(), n.files)...)
 		n.addPostgresStatus(ctx, &s)
 		s.Findings = append(s.Findings, health.CheckACME(n.certificates.Findings(n.ended, time.Now()))...)
 	}

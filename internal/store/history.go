@@ -2,12 +2,16 @@ package store
 
 import (
 	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 
 	"golang.org/x/sync/errgroup"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/lib/format"
 	"grange/internal/lib/id"
 )
 
@@ -54,4 +58,26 @@ func RenumberedBelow(b *catalog.Bucket, lastSeq uint64) uint64 {
 		return recorded
 	}
 	return lastSeq - lastSeq%RestoreGap
+}
+
+// RaiseGeneration changes the HistoryMark of all services. Before format 6 it does so in the way that nodes with an
+// older release understand.
+func RaiseGeneration(ctx context.Context, c *catalog.Client) error {
+	if _, err := c.RaiseGeneration(ctx, catalog.EarlierHistory{}); !errors.Is(err, format.ErrNotYet) {
+		return err
+	}
+	for page, more := (catalog.Page{Prefix: ServicePrefix}), true; more; more = page.After != "" {
+		buckets, next, err := c.View().Buckets(page)
+		if err != nil {
+			return fmt.Errorf("list the service buckets: %w", err)
+		}
+		for i := range buckets {
+			change := catalog.DocumentChange{Bucket: buckets[i].ID, Name: RestoredDocument, Content: []byte(rand.Text())}
+			if _, err := c.SetDocument(ctx, change); err != nil && !errors.Is(err, catalog.ErrNotFound) {
+				return fmt.Errorf("mark bucket %s: %w", buckets[i].Name, err)
+			}
+		}
+		page.After = next
+	}
+	return nil
 }

@@ -27,7 +27,7 @@ func (s *Store) SystemBucket(ctx context.Context, name string) (*catalog.Bucket,
 	if err != nil {
 		return nil, err
 	}
-	if err := checkNoRestore(v); err != nil {
+	if err := CheckNoRestore(v); err != nil {
 		return nil, err
 	}
 	a, err := v.AccountByName(SystemAccount)
@@ -49,8 +49,8 @@ func (s *Store) SystemBucket(ctx context.Context, name string) (*catalog.Bucket,
 // RestoreSetting is in the catalog while everything is restored, and names the backup.
 const RestoreSetting = "backup/restore"
 
-// checkNoRestore keeps an empty bucket from taking the place of one that is yet to come from the backup.
-func checkNoRestore(v catalog.View) error {
+// CheckNoRestore keeps an empty bucket from taking the place of one that is yet to come from the backup.
+func CheckNoRestore(v catalog.View) error {
 	_, err := v.Setting(RestoreSetting)
 	if errors.Is(err, catalog.ErrNotFound) {
 		return nil
@@ -76,7 +76,7 @@ func (s *Store) ServiceBucket(ctx context.Context, name string, a id.Account) (*
 	if !errors.Is(err, catalog.ErrNotFound) {
 		return b, err
 	}
-	if err := checkNoRestore(s.catalog.View()); err != nil {
+	if err := CheckNoRestore(s.catalog.View()); err != nil {
 		return nil, err
 	}
 	if _, _, err := s.catalog.CreateBucket(ctx, catalog.BucketOptions{Name: name, Account: a, System: true}); err != nil {

@@ -147,6 +147,24 @@ func (c *Client) Recovery(ctx context.Context) (admin.Recovery, error) {
 	return fetch(ctx, c, admin.OpRecovery, nil)
 }
 
+// Generation calls GET /v1/generation.
+// Get the history generation, and count the share links that an earlier restore disabled.
+func (c *Client) Generation(ctx context.Context) (admin.Generation, error) {
+	return fetch(ctx, c, admin.OpGeneration, nil)
+}
+
+// RaiseGeneration calls POST /v1/generation.
+// Raise the history generation, so that clients resynchronize.
+func (c *Client) RaiseGeneration(ctx context.Context) (admin.Generation, error) {
+	return fetch(ctx, c, admin.OpRaiseGeneration, nil)
+}
+
+// PruneLinks calls POST /v1/generation/prune-links.
+// Delete the share links that an earlier restore disabled.
+func (c *Client) PruneLinks(ctx context.Context) (admin.Generation, error) {
+	return fetch(ctx, c, admin.OpPruneLinks, nil)
+}
+
 // ConfirmTime calls POST /v1/clock/confirm.
 // Confirm the time after a leap of the clock, so that scheduled deletions resume.
 func (c *Client) ConfirmTime(ctx context.Context) (admin.ConfirmedTime, error) {

@@ -133,5 +133,10 @@ func (s *Server) getUpgrade(r *http.Request) (admin.Upgrade, error) {
 }
 
 func (s *Server) finishUpgrade(r *http.Request, o admin.FinishUpgradeOptions) (admin.Upgrade, error) {
-	return s.o.Cluster.FinishUpgrade(r.Context(), o)
+	u, err := s.o.Cluster.FinishUpgrade(r.Context(), o)
+	if err == nil && s.o.Files != nil {
+		// Before the operator's next command can change a group. After a failure, each node tries again by itself.
+		_ = s.o.Files.StoreMountNames(r.Context())
+	}
+	return u, err
 }

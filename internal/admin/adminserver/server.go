@@ -147,6 +147,8 @@ type Options struct {
 	ClusterCA func(context.Context) (string, error)
 	// Certificates lists those that are served.
 	Certificates func(ctx context.Context) ([]admin.Certificate, error)
+	// RaiseGeneration tells clients that the history was rewritten.
+	RaiseGeneration func(context.Context) error
 	// Status tells how the node is.
 	Status func(ctx context.Context) admin.Status
 	// Ready tells why no requests are served, and why none that write; nil: they are. It answers from memory.

@@ -149,7 +149,7 @@ func (s *Service) report(ctx context.Context, v catalog.View, c *clusterRecord) 
 		return r
 	}
 	var state patroniState
-	bucket, err := v.Bucket(c.Bucket)
+	bucket, err := c.findBucket(v)
 	if err == nil {
 		r.Bucket = bucket.Name
 		state, err = s.readPatroni(reading, bucket, c.Name)

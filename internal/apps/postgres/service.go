@@ -200,7 +200,7 @@ func (s *Service) setSource(ctx context.Context, v catalog.View, c *clusterRecor
 	if err != nil {
 		return err
 	}
-	bucket, err := v.Bucket(source.Bucket)
+	bucket, err := source.findBucket(v)
 	if errors.Is(err, catalog.ErrNotFound) {
 		return refusal(phrase.InUse, "%s has no backups", o.From)
 	}
@@ -263,7 +263,11 @@ func (s *Service) grantSource(ctx context.Context, v catalog.View, c *clusterRec
 	if err != nil {
 		return err
 	}
-	return s.Catalog.Grant(ctx, source.Bucket, c.AccessKeyID, catalog.Read)
+	bucket, err := source.findBucket(v)
+	if err != nil {
+		return err
+	}
+	return s.Catalog.Grant(ctx, bucket.ID, c.AccessKeyID, catalog.Read)
 }
 
 // SetRetention changes how long backups are kept. A site applies it when it is configured again.
@@ -312,7 +316,7 @@ func (s *Service) Join(ctx context.Context, name string, version int) (SiteSetti
 	if err != nil {
 		return SiteSettings{}, fmt.Errorf("read the access key of %s: %w", name, err)
 	}
-	bucket, err := v.Bucket(c.Bucket)
+	bucket, err := c.findBucket(v)
 	if err != nil {
 		return SiteSettings{}, fmt.Errorf("find the bucket of %s: %w", name, err)
 	}
@@ -326,7 +330,7 @@ func (s *Service) Join(ctx context.Context, name string, version int) (SiteSetti
 
 // checkStopped fails while Patroni runs on one of the members.
 func (s *Service) checkStopped(ctx context.Context, v catalog.View, c *clusterRecord, members []memberRecord) error {
-	bucket, err := v.Bucket(c.Bucket)
+	bucket, err := c.findBucket(v)
 	if errors.Is(err, catalog.ErrNotFound) {
 		return nil
 	}
@@ -433,7 +437,7 @@ func (s *Service) eraseBucket(ctx context.Context, v catalog.View, c *clusterRec
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 		return err
 	}
-	bucket, err := v.Bucket(c.Bucket)
+	bucket, err := c.findBucket(v)
 	if c.Bucket == 0 {
 		bucket, err = v.BucketByName(c.bucketName())
 	}

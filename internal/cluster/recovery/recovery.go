@@ -71,6 +71,8 @@ type Options struct {
 	Members   *membership.Directory
 	Network   *relay.Network
 	Freshness *Freshness
+	// RaiseGeneration tells clients that the history was rewritten.
+	RaiseGeneration func(context.Context, *catalog.Client) error
 	// Restart restarts the node once the current call has been answered.
 	Restart func()
 	Logger  *slog.Logger

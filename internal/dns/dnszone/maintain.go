@@ -24,7 +24,12 @@ type zoneStatus struct {
 	Addresses Addresses `json:"addresses"`
 	Day       time.Time `json:"day"`
 	Delegated bool      `json:"delegated,omitempty"`
+	// Generation is the nonce of the history generation in which Serial was given. It needs format 6.
+	Generation string `json:"generation,omitempty"`
 }
+
+// serialLeap outruns the serial numbers of a lost history that were up to a day ahead of the clock.
+const serialLeap = 24 * 60 * 60
 
 // maintain stores this node's profile. The leader also numbers changed zones and removes what is left over.
 func (s *Service) maintain(ctx context.Context) error {
@@ -47,12 +52,16 @@ func (s *Service) maintain(ctx context.Context) error {
 		return err
 	}
 	for origin, z := range p.state.zones {
-		if z.status.Digest == p.digests[origin] {
+		if z.status.Digest == p.digests[origin] && z.status.Generation == z.generation {
 			continue
 		}
 		err = errors.Join(err, s.updateStatus(ctx, z.Name, func(status *zoneStatus) {
 			// By the clock, so that the number still grows after a restore from a backup.
 			status.Serial = max(status.Serial+1, uint32(s.o.Now().Unix()))
+			if status.Generation != z.generation {
+				status.Serial += serialLeap
+			}
+			status.Generation = z.generation
 			status.Digest = p.digests[origin]
 			status.Addresses = p.addresses
 			status.Day = p.day

@@ -60,6 +60,8 @@ type zoneState struct {
 	own    []dns.RR
 	status zoneStatus
 	signer *authority.Signer // nil without DNSSEC
+	// generation is the nonce of the cluster's history generation.
+	generation string
 }
 
 // enclosing is the innermost zone that a fully qualified, lower-case name is in; nil if there is none.
@@ -115,7 +117,11 @@ func loadZoneState(v catalog.View, z *Zone) (*zoneState, error) {
 	if err != nil {
 		return nil, err
 	}
-	loaded := &zoneState{Zone: z, own: own, status: *status.Value}
+	generation, err := v.Generation()
+	if err != nil {
+		return nil, err
+	}
+	loaded := &zoneState{Zone: z, own: own, status: *status.Value, generation: generation.Nonce}
 	if z.SigningKey != nil {
 		loaded.signer, err = authority.NewSigner(z.origin(), z.SigningKey)
 	}

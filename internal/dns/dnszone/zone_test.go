@@ -15,6 +15,7 @@ import (
 	"grange/internal/cluster/catalog/catalogpb"
 	"grange/internal/identity/audit"
 	"grange/internal/lib/id"
+	"grange/internal/store"
 )
 
 func TestBadZonesAndRecordsAreRefused(t *testing.T) {
@@ -114,6 +115,7 @@ func TestASerialNumberStandsForOneContent(t *testing.T) {
 				t.Error("a new record was transferred under the old serial")
 			}
 		},
+		"a new history generation": func() { w.Must(store.RaiseGeneration(t.Context(), w.Catalog)) },
 		"new signatures": func() {
 			w.Must(w.ChangeZone(t.Context(), operator, "example.org", ZoneChange{DNSSEC: new(true)}))
 			w.Must(w.maintain(t.Context()))

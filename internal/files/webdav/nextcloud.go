@@ -101,6 +101,9 @@ func (c *call) findInView(ctx context.Context, urlPath string) (*resource, error
 // findInMount looks up a path of a mount. base is the URL of the view's root.
 func (c *call) findInMount(ctx context.Context, base string, m files.SyncMount, path string) (r *resource, err error) {
 	r = &resource{base: base + m.Prefix, path: path, isMount: m.Prefix != ""}
+	if !r.isMount {
+		r.homeOf = c.view
+	}
 	if r.tree, err = c.view.Open(ctx, m); err != nil {
 		return nil, err
 	}

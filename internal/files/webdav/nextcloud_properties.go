@@ -39,6 +39,9 @@ func (c *call) propfindInView(ctx context.Context, plain *listing) error {
 	if err == nil {
 		err = index.LoadIDs(ctx, c.path)
 	}
+	if err == nil && c.path == "" && !c.isMount {
+		err = c.view.FindDisplaced(ctx)
+	}
 	if err == nil {
 		err = l.addMembers(ctx)
 	}

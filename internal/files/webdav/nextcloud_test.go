@@ -175,9 +175,10 @@ func TestRootIsTheHomeFolderWithTheOthersInIt(t *testing.T) {
 
 	a.putByS3("choir/mine", "x")
 	a.putByS3("more", "x")
-	a.lists("", "InstantUpload/", "adas/", "choir (choir)/", "choir/", "more", "more (2)/")
-	a.lists("choir", "mine")
-	a.lists("choir (choir)", "note", "score")
+	a.lists("", "InstantUpload/", "adas/", "choir (home)/", "choir/", "more (home)", "more/")
+	a.lists("choir (home)", "mine")
+	a.lists("choir", "note", "score")
+	a.holds("more (home)", "x")
 }
 
 func TestNobodyElseGetsTheCameraFolder(t *testing.T) {

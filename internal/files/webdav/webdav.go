@@ -87,6 +87,8 @@ type resource struct {
 	info    *files.Info  // nil: nothing is stored there
 	base    string       // the path of the bucket's top folder in URLs
 	isMount bool         // the tree is in a files.SyncView, and not its root
+	// homeOf is the view whose home folder the tree is, if any.
+	homeOf *files.SyncView
 }
 
 var methods = map[string]func(*call, context.Context) error{
@@ -148,7 +150,7 @@ func (c *call) makeBucket(ctx context.Context) error {
 	if c.view != nil || c.Method != "MKCOL" || c.ContentLength != 0 || hidden || name != strings.TrimSpace(name) {
 		return errTop
 	}
-	_, err := c.files.CreateFolder(ctx, c.Person, c.Person.Account, name)
+	err := c.files.CreateOnDrive(ctx, c.Person, name)
 	if errors.Is(err, files.ErrFolderName) {
 		return errTop
 	}
@@ -219,14 +221,16 @@ func checkPath(path string) error {
 }
 
 func (c *call) open(ctx context.Context, bucket string) (*files.Tree, error) {
-	for _, t := range c.trees {
-		if t.ID() == bucket || c.names[bucket] == t {
-			return t, nil
-		}
+	if t := c.names[bucket]; t != nil {
+		return t, nil
 	}
 	t, err := c.files.OpenNamed(ctx, c.Person, bucket, c.how)
 	if err != nil {
 		return nil, err
+	}
+	if i := slices.IndexFunc(c.trees, func(open *files.Tree) bool { return open.ID() == t.ID() }); i >= 0 {
+		t.Close() // one folder under two of its names
+		t = c.trees[i]
 	}
 	c.names[bucket] = t
 	return t, c.adopt(ctx, t)
@@ -273,7 +277,12 @@ func composed(ctx context.Context, t *files.Tree, path string) (string, error) {
 	return found, nil
 }
 
-func (r *resource) url(path string) string { return r.base + path }
+func (r *resource) url(path string) string {
+	if r.homeOf != nil {
+		path = r.homeOf.HomePath(path)
+	}
+	return r.base + path
+}
 
 // emptyETag is the entity tag of no content, which is its MD5.
 const emptyETag = "d41d8cd98f00b204e9800998ecf8427e"

@@ -384,6 +384,23 @@ func TestAMailboxFromABackupGivesNoUIDTwice(t *testing.T) {
 	w.has("INBOX", letter(1), letter(2))
 }
 
+func TestANewGenerationGivesAKnownUIDAnotherMessageAndKeepsTheOrder(t *testing.T) {
+	w := newWorld(t)
+	var letters []string
+	for i := range 260 { // the newest are on two pages
+		letters = append(letters, letter(i))
+		w.Deliver(w.m.Owner, letter(i))
+	}
+	before := w.View(w.m).ByID(w.inbox)
+	w.Must(store.RaiseGeneration(t.Context(), w.Catalog))
+	now := w.View(w.elsewhere()).ByID(w.inbox)
+	if now.UIDValidity <= before.UIDValidity || now.Entry(260).Message == before.Entry(260).Message {
+		t.Errorf("UIDVALIDITY %d after %d, and UID 260 is %+v", now.UIDValidity, before.UIDValidity, now.Entry(260))
+	}
+	w.Deliver(w.m.Owner, letter(260))
+	w.has("INBOX", append(letters, letter(260))...)
+}
+
 func TestErasingAPersonErasesHerMail(t *testing.T) {
 	w := newWorld(t)
 	w.Deliver(w.m.Owner, letter(1))

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -137,14 +136,17 @@ func (s *Service) open(ctx context.Context, account id.Account, owner *people.Pe
 	return h, h.prepare(ctx)
 }
 
-// prepare gives a new mailbox its folders. One that has come from a backup may have given UIDs since then: its folders
+// prepare gives a new mailbox its folders. In a new history generation, clients may know later UIDs: its folders
 // get a new UIDVALIDITY (RFC 9051, 2.3.1.1), and its modification sequences leap.
 func (h *handle) prepare(ctx context.Context) error {
-	mark := fmt.Sprintf("%d %s", h.bucket.ID, h.bucket.Config[store.RestoredDocument])
+	mark := historyMark(h.bucket)
 	if h.known().Bucket == mark {
 		return nil
 	}
 	x, err := h.current(ctx)
+	if err == nil && x.Bucket != "" && x.Bucket != mark {
+		mark, err = h.latestMark(ctx)
+	}
 	for ready := err != nil || x.Bucket == mark; !ready && err == nil; {
 		ready, err = change(ctx, h, func(t *tx) (bool, error) {
 			switch t.Bucket {
@@ -165,23 +167,6 @@ func (h *handle) prepare(ctx context.Context) error {
 		})
 	}
 	return err
-}
-
-// renewValidity renews some folders whose UIDVALIDITY is not above a number, and tells whether that was all.
-func (t *tx) renewValidity(upTo uint32) bool {
-	for folderID, f := range t.before.folders {
-		if len(t.ownFolders) == stepPages {
-			return false
-		}
-		if f.UIDValidity <= upTo {
-			t.editFolder(folderID).UIDValidity = t.newValidity()
-		}
-	}
-	t.ModSeq += 1 << 32
-	t.LastMessage += 1 << 20
-	t.LastFolder += FoldersMax
-	t.Forgotten = t.ModSeq
-	return true
 }
 
 // Prefetch lets the barriers that a request needs for these mailboxes overlap with the catalog's, which it would else

@@ -169,6 +169,12 @@ func (r *run) catalog(ctx context.Context) (buckets []id.Bucket, err error) {
 	if cluster.Format >= format.Five {
 		r.root.Version = repo.FormatFive
 	}
+	if cluster.Format >= format.Six {
+		r.root.Version = repo.FormatSix
+		if err := recordHistory(r.root, v); err != nil {
+			return nil, err
+		}
+	}
 	list := &pages[*backuppb.CatalogRecord]{
 		w:     r.w,
 		whole: func(part []*backuppb.CatalogRecord) proto.Message { return &backuppb.CatalogPage{Records: part} },

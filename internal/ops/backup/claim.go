@@ -12,18 +12,23 @@ import (
 	"grange/internal/calendar"
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/item"
+	"grange/internal/files"
 	"grange/internal/identity/people"
 	"grange/internal/lib/id"
 	"grange/internal/mail/mailbox"
 	"grange/internal/store"
+	"grange/internal/store/db"
 )
+
+// restoreMark names the backup while everything is restored.
+var restoreMark = db.RawSetting(store.RestoreSetting)
 
 // preparingMark is the value of store.RestoreSetting while the set-up of a new store is removed.
 const preparingMark = `"preparing"`
 
 // bookkeepingBuckets are the cluster's own buckets that get items merely because an administrator logs in and looks
 // around: sessions, the audit log, counters and subscriptions.
-var bookkeepingBuckets = []string{"_people", "_logins", "_mta", "_junk", "_push"}
+var bookkeepingBuckets = []string{"_people", "_logins", "_mta", "_junk", "_push", "_app-logins"}
 
 // unusedSetup is what a new store has after "grange setup", and what a restore of everything replaces.
 type unusedSetup struct {
@@ -61,8 +66,10 @@ func (r *restore) claim(ctx context.Context) error {
 		return err
 	}
 	mark := func(value []byte) error {
-		_, err := r.o.Catalog.SetSetting(ctx, catalog.SettingChange{Name: store.RestoreSetting, Value: value})
-		return err
+		if value == nil {
+			return restoreMark.Set(ctx, r.o.Catalog, "", nil)
+		}
+		return restoreMark.Set(ctx, r.o.Catalog, "", &value)
 	}
 	if err := mark([]byte(preparingMark)); err != nil {
 		return err
@@ -124,12 +131,14 @@ func (r *restore) findSetup(ctx context.Context) (*unusedSetup, error) {
 	return setup, r.checkAccountNames(ctx, setup.accounts)
 }
 
-// isUnused reports whether a bucket is one of the cluster's or a service's own, with nothing that anybody has stored.
+// isUnused reports whether a bucket was made automatically, and has nothing that anybody has stored.
 func (r *restore) isUnused(ctx context.Context, b *catalog.Bucket, hasAdministrator bool) (bool, error) {
 	stats, err := r.o.Store.Stats(ctx, b)
 	switch {
-	case err != nil || !strings.HasPrefix(b.Name, catalog.SystemBucket) || stats.Versions+stats.Uploads > 0:
+	case err != nil || stats.Versions+stats.Uploads > 0:
 		return false, err
+	case !strings.HasPrefix(b.Name, catalog.SystemBucket):
+		return hasAdministrator && files.IsHome(b) && stats.Items == 0, nil
 	case stats.Items == 0:
 		return true, nil
 	case !hasAdministrator:
@@ -138,7 +147,7 @@ func (r *restore) isUnused(ctx context.Context, b *catalog.Bucket, hasAdministra
 		collections, err := calendar.OpenBackup(ctx, r.o.Store, b)
 		return err == nil && collections.IsEmpty(), err
 	default: // messages are objects, so the items of this mailbox are its empty folders
-		return mailbox.IsBucket(b.Name) || slices.Contains(bookkeepingBuckets, b.Name), nil
+		return mailbox.IsBucket(b.Name) || files.IsSyncBucket(b.Name) || slices.Contains(bookkeepingBuckets, b.Name), nil
 	}
 }
 
@@ -177,10 +186,10 @@ func (r *restore) removeSetup(ctx context.Context, setup *unusedSetup) error {
 		return err
 	}
 	// A backup of the store as it was before says nothing about what it holds from now on.
-	for _, prefix := range slices.Concat(people.SettingPrefixes, []string{LastSetting, drillSetting.Prefix}) {
+	outdated := []string{LastSetting, drillSetting.Prefix, files.MountSettings}
+	for _, prefix := range slices.Concat(people.SettingPrefixes, outdated) {
 		err := v.EachRevision(prefix, func(name string, _ uint64) error {
-			_, err := r.o.Catalog.SetSetting(ctx, catalog.SettingChange{Name: name})
-			return err
+			return db.RawSetting(name).Set(ctx, r.o.Catalog, "", nil)
 		})
 		if err != nil {
 			return fmt.Errorf("remove the settings %s: %w", prefix, err)

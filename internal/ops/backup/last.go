@@ -9,6 +9,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/ops/backup/repo"
+	"grange/internal/store/db"
 )
 
 // LastSetting is the name of the setting in which the cluster remembers its last complete backup.
@@ -33,7 +34,7 @@ func (j *Job) remember(ctx context.Context, m Made) error {
 		m.Unread,
 	})
 	if err == nil {
-		_, err = j.o.Catalog.SetSetting(ctx, catalog.SettingChange{Name: LastSetting, Value: raw})
+		err = db.RawSetting(LastSetting).Set(ctx, j.o.Catalog, "", &raw)
 	}
 	if err != nil {
 		return fmt.Errorf("the backup is complete, but the cluster could not be told: %w", err)

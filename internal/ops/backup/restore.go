@@ -2,20 +2,20 @@ package backup
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/zeebo/blake3"
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/object"
 	"grange/internal/cluster/membership"
+	"grange/internal/files"
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/lib/format"
@@ -23,6 +23,7 @@ import (
 	"grange/internal/ops/backup/backuppb"
 	"grange/internal/ops/backup/repo"
 	"grange/internal/store"
+	"grange/internal/store/db"
 )
 
 var (
@@ -85,6 +86,10 @@ func (j *Job) Restore(ctx context.Context, o RestoreOptions) (out Restored, err 
 		if err := j.o.Catalog.Allow(ctx, format.Five); err != nil && root.GetVersion() >= repo.FormatFive {
 			return fmt.Errorf("restore the backup %s: %w", n, err)
 		}
+		isFull := o.Person+o.Group+o.Bucket == ""
+		if err := j.o.Catalog.Allow(ctx, format.Six); err != nil && (isFull || root.GetVersion() >= repo.FormatSix) {
+			return fmt.Errorf("restore the backup %s: %w", n, err)
+		}
 		switch {
 		case o.Person+o.Group != "":
 			err = r.member(ctx, o)
@@ -127,6 +132,8 @@ type restore struct {
 	root    *backuppb.Backup
 	out     Restored
 	numbers map[id.Bucket]id.Bucket // the buckets' new numbers by their old ones
+	// keepsIDs says that buckets get the ids that they have in the backup.
+	keepsIDs bool
 	// isScratch says that the store is one of package scratch.
 	isScratch     bool
 	undecryptable atomic.Int64 // as in Restored
@@ -152,6 +159,9 @@ func (r *restore) each(ctx context.Context, f func(*catalog.Record) error) error
 // all restores everything. Access keys come last, so that no client sees half a store and takes it for the whole.
 func (r *restore) all(ctx context.Context) error {
 	if err := r.claim(ctx); err != nil {
+		return err
+	}
+	if err := r.beginGeneration(ctx); err != nil {
 		return err
 	}
 	r.tell("accounts and settings", 0, "")
@@ -191,8 +201,14 @@ func (r *restore) all(ctx context.Context) error {
 			return fmt.Errorf("write the restore into the audit log: %w", err)
 		}
 	}
-	_, err = c.SetSetting(ctx, catalog.SettingChange{Name: store.RestoreSetting})
-	return err
+	if err := restoreMark.Set(ctx, c, "", nil); err != nil || r.isScratch {
+		return err
+	}
+	restored := files.New(files.Options{Store: r.o.Store, Catalog: c, People: r.peopleIn(), Now: time.Now})
+	if err := restored.StoreMountNames(ctx); err != nil { // a backup before format 6 has none
+		r.out.Notes = append(r.out.Notes, fmt.Sprintf("members' folder names are stored at the next start: %v", err))
+	}
+	return nil
 }
 
 // continueAuditLog places the store's future entries of the audit log behind those of the backup. adapt gives the
@@ -211,28 +227,18 @@ func (r *restore) continueAuditLog(
 	if err != nil {
 		return nil, false, err
 	}
-	if err := r.o.Catalog.Allow(ctx, format.Five); errors.Is(err, format.ErrNotYet) {
-		r.out.Notes = append(r.out.Notes, "the upgrade is not finished, so new entries of the audit log may appear "+
-			"before the restored ones")
-		return func(s *catalog.Setting) ([]byte, error) { return s.Value, nil }, hasPeople, nil
-	} else if err != nil {
-		return nil, false, err
-	}
-	_, err = r.o.Catalog.SetSetting(ctx, journal.Offset())
-	return journal.Adapt, hasPeople, err
+	return journal.Adapt, hasPeople, db.WriteSetting(ctx, r.o.Catalog, journal.Offset())
 }
 
 // setting restores a setting. A key by name is left as it is here, above all when it was destroyed.
 func (r *restore) setting(ctx context.Context, s *catalog.Setting) error {
-	change := catalog.SettingChange{Name: s.Name, Value: s.Value}
-	if strings.HasPrefix(s.Name, catalog.KeySettings) {
-		change.Expected = new(uint64(0))
+	if !strings.HasPrefix(s.Name, catalog.KeySettings) {
+		return db.RawSetting(s.Name).Set(ctx, r.o.Catalog, "", &s.Value)
 	}
-	_, err := r.o.Catalog.SetSetting(ctx, change)
-	if change.Expected != nil && errors.Is(err, catalog.ErrConflict) {
-		return nil
+	if err := db.RawSetting(s.Name).Create(ctx, r.o.Catalog, "", &s.Value); !errors.Is(err, db.ErrExists) {
+		return err
 	}
-	return err
+	return nil
 }
 
 // buckets restores the buckets for which wanted gives a name.
@@ -344,7 +350,14 @@ func (r *restore) bucket(ctx context.Context, b *catalog.Bucket, m *backuppb.Buc
 	if err != nil {
 		return err
 	}
+	wanted, err := r.idFor(ctx, b)
+	if err != nil {
+		return err
+	}
 	if there, err := v.BucketByName(name); err == nil {
+		if wanted != 0 && there.ID != wanted {
+			return notEmpty("it has another bucket %q", name)
+		}
 		// Only a restore of everything gets here, and finds what it has done before.
 		r.numbers[b.ID] = there.ID
 		r.done(m.GetCounts())
@@ -352,9 +365,12 @@ func (r *restore) bucket(ctx context.Context, b *catalog.Bucket, m *backuppb.Buc
 	} else if !errors.Is(err, catalog.ErrNotFound) {
 		return err
 	}
-	made, err := c.ImportBucket(ctx, b, r.provisional(b, name), 0)
+	made, err := c.ImportBucket(ctx, b, r.provisional(b, name), wanted)
 	if err != nil {
 		return err
+	}
+	if wanted != 0 && made.ID != wanted {
+		return notEmpty("an earlier release has begun to restore the bucket %q", name)
 	}
 	if b.Copies > 0 && !r.isScratch { // before the content comes, which then needs no second move
 		if err := membership.ChooseCopies(ctx, c, made.ID, b.Copies); err != nil {
@@ -368,12 +384,7 @@ func (r *restore) bucket(ctx context.Context, b *catalog.Bucket, m *backuppb.Buc
 	if err := r.content(ctx, &made, m); err != nil {
 		return err
 	}
-	documents := make(map[string][]byte)
-	maps.Copy(documents, b.Config)
-	if store.IsServiceBucket(name) {
-		documents[store.RestoredDocument] = []byte(rand.Text())
-	}
-	for document, content := range documents {
+	for document, content := range r.documentsFor(b, m) {
 		if _, err := c.SetDocument(ctx, catalog.DocumentChange{
 			Bucket: made.ID, Name: document,
 			Content: content,

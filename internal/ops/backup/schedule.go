@@ -14,6 +14,7 @@ import (
 	"grange/internal/lib/timestamp"
 	"grange/internal/ops/backup/repo"
 	"grange/internal/ops/backup/target"
+	"grange/internal/store/db"
 )
 
 const (
@@ -44,7 +45,7 @@ type Schedule struct {
 
 // SetSchedule sets the schedule; nil ends it.
 func SetSchedule(ctx context.Context, c *catalog.Client, s *Schedule) error {
-	change := catalog.SettingChange{Name: scheduleSetting}
+	var value *[]byte
 	if s != nil {
 		if _, err := time.Parse("15:04", s.At); err != nil {
 			return fmt.Errorf("%w: %q: write it as 03:00", ErrTime, s.At)
@@ -56,13 +57,13 @@ func SetSchedule(ctx context.Context, c *catalog.Client, s *Schedule) error {
 			return fmt.Errorf("schedule restore drills: %w", err)
 		}
 		s.Format = scheduleFormat
-		var err error
-		if change.Value, err = json.Marshal(s); err != nil {
+		raw, err := json.Marshal(s)
+		if err != nil {
 			return err
 		}
+		value = &raw
 	}
-	_, err := c.SetSetting(ctx, change)
-	return err
+	return db.RawSetting(scheduleSetting).Set(ctx, c, "", value)
 }
 
 // ScheduleOf is the schedule of the cluster; nil when it has none.
@@ -125,8 +126,7 @@ func (s *Schedule) digest() string { return fmt.Sprintf("%x", s.Target.URL+s.Tar
 // Done notes that the backup that began then is complete.
 func (s *Schedule) Done(ctx context.Context, c *catalog.Client, began time.Time) error {
 	value := s.digest() + " " + began.Format(time.RFC3339)
-	_, err := c.SetSetting(ctx, catalog.SettingChange{Name: doneSetting, Value: []byte(value)})
-	return err
+	return db.RawSetting(doneSetting).Set(ctx, c, "", new([]byte(value)))
 }
 
 // Nightly makes the backup that is due and perhaps a restore drill. Unless that fails, it lets old backups go, and

@@ -32,6 +32,9 @@ func (j *Job) withScratch(
 	}
 	r := &restore{Job: &inner, root: root, numbers: map[id.Bucket]id.Bucket{}, isScratch: true}
 	r.out.From = name
+	if err := r.beginGeneration(ctx); err != nil {
+		return err
+	}
 	return work(r)
 }
 

@@ -60,10 +60,6 @@ type coming struct {
 	lost error // its content is missing
 }
 
-// seqsLost is more than what a bucket can have counted since its last backup. None of these numbers is given again: a
-// client that knows one would take what comes for what it has seen.
-const seqsLost = 1 << 32
-
 // content brings back the versions of a bucket, but for those that an interrupted restore brought already, and its
 // items.
 func (r *restore) content(ctx context.Context, b *catalog.Bucket, m *backuppb.Bucket) error {
@@ -74,7 +70,7 @@ func (r *restore) content(ctx context.Context, b *catalog.Bucket, m *backuppb.Bu
 			Years: int(l.GetYears()),
 		}
 	}
-	into, err := r.o.Store.Import(ctx, b, store.ImportRules{LastSeq: m.GetLastSeq() + seqsLost, Rules: rules})
+	into, err := r.o.Store.Import(ctx, b, store.ImportRules{LastSeq: m.GetLastSeq() + store.RestoreGap, Rules: rules})
 	if err != nil {
 		return err
 	}

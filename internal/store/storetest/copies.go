@@ -2,6 +2,7 @@ package storetest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 
@@ -93,7 +94,7 @@ func (c *copies) Each(ctx context.Context, from id.Hash, f func(block.Info) bool
 		if c := bytes.Compare(a.Hash[:], b.Hash[:]); c != 0 {
 			return c
 		}
-		return int(a.Bucket) - int(b.Bucket)
+		return cmp.Compare(a.Bucket, b.Bucket)
 	})
 	for _, i := range list {
 		if !f(i) {

@@ -31,7 +31,7 @@ func DomainHolders(v catalog.View, name string) ([]hostname.Holder, error) {
 	if len(name) > domainMax {
 		return nil, nil
 	}
-	b, err := ownerOf(v, name)
+	b, err := confirmedOwnerOf(v, name)
 	if errors.Is(err, ErrNoSite) {
 		return nil, nil
 	}
@@ -68,7 +68,7 @@ func (s *Sites) AddDomain(ctx context.Context, by Requester, name, domain string
 	if err != nil {
 		return nil, err
 	}
-	if len(one.Domains) >= domainsMax {
+	if len(one.Domains) >= domainsMax && !slices.Contains(one.Domains, host) {
 		return nil, refuse("a site can have %d domains", domainsMax)
 	}
 	if err := s.takeDomain(ctx, by, one.Bucket, host); err != nil {
@@ -134,7 +134,7 @@ func (s *Sites) takeDomain(ctx context.Context, by Requester, b *catalog.Bucket,
 	switch owner, err := ownerOf(v, host); {
 	case err == nil && owner.ID == b.ID:
 		return nil
-	case err == nil:
+	case err == nil && (listsDomain(owner, host) || !listsDomain(b, host)): // else it is a DetachedDomain of b
 		return DomainTaken.refuse("the site %s has the domain %s: take it from there first", owner.Name, host)
 	}
 	holder := hostname.Holder{Name: host, Use: hostname.Site, Account: b.Account}
@@ -160,7 +160,7 @@ func (s *Sites) freeDomain(ctx context.Context, by people.Actor, b *catalog.Buck
 	if err != nil {
 		return err
 	}
-	if owner, err := ownerOf(v, host); err != nil || owner.ID != b.ID {
+	if owner, err := ownerOf(v, host); err != nil || owner.ID != b.ID && listsDomain(owner, host) {
 		return nil //nolint:nilerr // it is free, or another's
 	}
 	audited, err := s.o.People.Audited(ctx, by, audit.SiteDomainRemoved, b.Account, host+" → "+b.Name)

@@ -97,7 +97,7 @@ func (s *Sites) find(v catalog.View, host string) (p Place, err error) {
 	} else if p.Domain = host; len(host) > domainMax {
 		return p, ErrNoSite
 	} else {
-		owner, err := ownerOf(v, host)
+		owner, err := confirmedOwnerOf(v, host)
 		if err != nil {
 			return p, err
 		}

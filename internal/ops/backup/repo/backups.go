@@ -87,7 +87,7 @@ func (r *Repo) Backup(ctx context.Context, n Name) (*backuppb.Backup, error) {
 		return nil, err
 	}
 	m := new(backuppb.Backup)
-	return m, decode(raw, m, FormatFive)
+	return m, decode(raw, m, FormatSix)
 }
 
 // Forget removes a backup. What only it used goes with the next Clear.

@@ -47,6 +47,8 @@ const (
 	formatItems = 2
 	// FormatFive is that of a backup of a cluster with format 5: an older program would restore records that it misreads.
 	FormatFive = 3
+	// FormatSix is that of a backup of a cluster with format 6: an older program would renumber its buckets.
+	FormatSix = 4
 	// workFactor makes each guess of a passphrase take 64 MiB and a fifth of a second.
 	workFactor = 16
 	// workFactorMax is what age itself takes: someone may have changed the passphrase with it.
