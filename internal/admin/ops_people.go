@@ -36,7 +36,7 @@ var (
 	OpErasePerson = declare[NoBody, NoBody](peopleSection, Endpoint{
 		Name: "ErasePerson", Method: "DELETE", Path: "/v1/people/{person}",
 		Summary:    "Erase a former member and their data before the retention period ends.",
-		Permission: access.PeopleManage,
+		Permission: access.PeopleManage, NoTimeout: true,
 	})
 	OpRecoverPerson = declare[RecoverPerson, PersonLink](peopleSection, Endpoint{
 		Name: "RecoverPerson", Method: "POST", Path: "/v1/people/{person}/recover",
@@ -80,8 +80,23 @@ var (
 	})
 	OpDeletePeopleGroup = declare[NoBody, NoBody](peopleSection, Endpoint{
 		Name: "DeletePeopleGroup", Method: "DELETE", Path: "/v1/groups/{group}",
-		Summary:    "Delete a group that has no members.",
+		Summary:    "Delete a group that has neither members nor data.",
 		Permission: access.PeopleManage,
+	})
+	OpErasePeopleGroup = declare[NoBody, NoBody](peopleSection, Endpoint{
+		Name: "ErasePeopleGroup", Method: "POST", Path: "/v1/groups/{group}/erase",
+		Summary:    "Delete a group that has no members, with all its data.",
+		Permission: access.PeopleManage, NoTimeout: true,
+	})
+	OpHoldings = declare[NoBody, HoldingList](peopleSection, Endpoint{
+		Name: "Holdings", Method: "GET", Path: "/v1/holdings/{owner}",
+		Summary:    "List what others lose when a person leaves or a group is deleted.",
+		Permission: access.PeopleManage,
+	})
+	OpHandOver = declare[HandOver, HoldingList](peopleSection, Endpoint{
+		Name: "HandOver", Method: "POST", Path: "/v1/holdings/{owner}/hand-over",
+		Summary:    "Give holdings of a closed account or an empty group to a new owner.",
+		Permission: access.PeopleManage, NoTimeout: true,
 	})
 	OpAddMember = declare[PeopleMember, NoBody](peopleSection, Endpoint{
 		Name: "AddMember", Method: "PUT", Path: "/v1/groups/{group}/members/{person}",

@@ -21,10 +21,12 @@ type journalNote struct {
 	Parties []string     `json:"parties"`
 }
 
+var journalTable = db.Table[journalNote]{Prefix: "journal/"}
+
 // auditOutbox delivers to the audit log. After a crash an entry can be there twice.
 func (s *Service) auditOutbox() db.Outbox[journalNote] {
 	return db.Outbox[journalNote]{
-		Table: db.Table[journalNote]{Prefix: "journal/"},
+		Table: journalTable,
 		Deliver: func(ctx context.Context, _ string, n *journalNote) error {
 			entry := audit.Entry{Action: audit.RegisterChanged, Detail: strings.Join(n.Parties, " ")}
 			return s.People.AuditLog().Record(ctx, n.By, entry)

@@ -163,16 +163,13 @@ func (a *account) isHeld(ctx context.Context, file string, chosen func(*head) bo
 // Attachment gives one to whoever knows its code, as long as an event of its owner has it. room is asked for its bytes
 // first.
 func (s *Service) Attachment(ctx context.Context, code string, room func(bytes int) error) (*Attachment, error) {
-	_, a, err := s.accountOfCode(ctx, code)
+	a, err := s.attachmentHolder(ctx, code)
 	if err != nil {
 		return nil, err
 	}
 	id := hashed(code)
 	f, sealed, err := read[file](ctx, a, fileKeys+id)
 	if f == nil {
-		return nil, cmp.Or(err, ErrNotFound)
-	}
-	if held, err := a.isHeld(ctx, id, (*head).live); !held {
 		return nil, cmp.Or(err, ErrNotFound)
 	}
 	k, err := newSealer([]byte(code))

@@ -19,16 +19,13 @@ const (
 	restoreStepBytes = 1 << 20
 )
 
-// IsBucket reports whether a bucket's name is that of somebody's calendars and address books.
-func IsBucket(name string) bool { return strings.HasPrefix(name, bucketPrefix) }
-
 // Backup is the collections of one owner in a store, such as one into which a backup was restored. It is read without
 // any private key.
 type Backup struct{ source *account }
 
 // OpenBackup reads the list of collections from such a store.
 func OpenBackup(ctx context.Context, from *store.Store, b *catalog.Bucket) (*Backup, error) {
-	s := newService(Options{Store: from})
+	s := New(Options{Store: from})
 	source, err := s.load(ctx, from, Owner{account: b.Account}, nil, &parseShare{service: s})
 	if err != nil {
 		return nil, fmt.Errorf("list the calendars and address books: %w", err)
@@ -101,7 +98,10 @@ func (s *Service) Restore(ctx context.Context, ownerID string, from *Backup, suf
 			continue
 		}
 		r := &collectionRestore{s: s, owner: owner, source: from.source, original: h, pending: map[string][]byte{}}
-		switch err := r.run(ctx, suffix); {
+		if err := r.describeRestored(suffix); err != nil {
+			return made, err
+		}
+		switch err := r.run(ctx); {
 		case errors.Is(err, ErrExists):
 		case err != nil:
 			return made, fmt.Errorf("collection %s: %w", h.Name, err)
@@ -121,13 +121,16 @@ type collectionRestore struct {
 	original *head
 	copy     head
 	objects  int
+	// onlyShared leaves out the events that only the owner sees in full. skipped has the keys of their index rows.
+	onlyShared bool
+	skipped    map[string]bool
 
 	pending      map[string][]byte // writes for the next step
 	pendingBytes int
 }
 
-func (r *collectionRestore) run(ctx context.Context, suffix string) error {
-	if err := r.begin(ctx, suffix); err != nil {
+func (r *collectionRestore) run(ctx context.Context) error {
+	if err := r.begin(ctx); err != nil {
 		return err
 	}
 	err := r.copyItems(ctx)
@@ -145,7 +148,8 @@ func (r *collectionRestore) run(ctx context.Context, suffix string) error {
 	return err
 }
 
-func (r *collectionRestore) begin(ctx context.Context, suffix string) (err error) {
+// describeRestored makes the head of a copy from a backup.
+func (r *collectionRestore) describeRestored(suffix string) (err error) {
 	old := r.original
 	r.copy = head{
 		ID: NewID()[:16], Kind: old.Kind, Name: old.Name + "-" + suffix, Properties: old.Properties,
@@ -158,10 +162,12 @@ func (r *collectionRestore) begin(ctx context.Context, suffix string) (err error
 	r.copy.Properties.Transparent = old.Kind == Calendar
 	if !old.Private && !r.owner.IsGroup() {
 		r.copy.Private = true
-		if r.copy.Key, err = r.owner.person.SealTo(old.Key, keyPlace); err != nil {
-			return err
-		}
+		r.copy.Key, err = r.owner.person.SealTo(old.Key, keyPlace)
 	}
+	return err
+}
+
+func (r *collectionRestore) begin(ctx context.Context) error {
 	return r.s.change(ctx, r.owner, nil, func(t *step) error {
 		if t.byName(r.copy.Kind, r.copy.Name) != nil {
 			return ErrExists
@@ -173,9 +179,15 @@ func (r *collectionRestore) begin(ctx context.Context, suffix string) (err error
 }
 
 func (r *collectionRestore) copyItems(ctx context.Context) error {
+	r.skipped = map[string]bool{}
 	err := each(ctx, r.source, r.original.key(objects, ""), "", func(name string, e *entry, sealed []byte) error {
+		if r.onlyShared && e.Class != public {
+			r.skipped[r.original.key(uids, e.UID)] = true
+			r.skipped[r.original.key(timings, name)] = true
+			return nil
+		}
 		e.Stray, e.Organizer = true, ""
-		if r.owner.IsGroup() {
+		if r.owner.IsGroup() || r.source.owner.ID != "" { // the latter: a hand-over
 			e.ScheduleTag = "" // else a member who deletes the copy of her meeting would call it off
 		}
 		for _, attachment := range e.Attachments {
@@ -206,6 +218,9 @@ func (r *collectionRestore) copyItems(ctx context.Context) error {
 // copyBelow copies the items whose keys have one prefix to the same keys with another.
 func (r *collectionRestore) copyBelow(ctx context.Context, from, to string) error {
 	return rawRows.Scan(ctx, r.source.rows, from, func(key string, value *[]byte) error {
+		if r.skipped[key] {
+			return nil
+		}
 		return r.write(ctx, to+strings.TrimPrefix(key, from), *value)
 	})
 }

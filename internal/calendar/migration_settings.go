@@ -193,7 +193,7 @@ func (m *collectionMigration) copyShare(
 			if before, ok := s.Grants[with.ID]; ok {
 				since = before.Since
 			}
-			s.Grants[with.ID] = grant{wanted, since}
+			s.Grants[with.ID] = grant{Right: wanted, Since: since}
 			if wanted == None {
 				delete(s.Grants, with.ID)
 			}

@@ -124,6 +124,7 @@ func TestPollEndsWithSuspensionRevocationAndTime(t *testing.T) {
 	w.Must(errOf(w.People.SetState(t.Context(), by, w.ada.ID, people.Active)))
 	w.Must(w.vote(revoked, visitor(1), "Yann", "", calendar.VoteYes))
 
+	w.People.SetKinds(w.Calendars.Kinds())
 	grants, err := w.People.Grants(t.Context(), w.ada.ID)
 	w.Must(err)
 	for _, g := range grants {

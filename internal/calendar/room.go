@@ -25,6 +25,8 @@ type room struct {
 	Collection string `json:"collection"`
 }
 
+var rooms = db.Setting[room]{Prefix: roomSetting} // by name
+
 func (s *Service) roomByName(name string) (Owner, string, error) {
 	if !isRoomName(name) {
 		return Owner{}, "", ErrNotFound

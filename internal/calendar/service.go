@@ -56,16 +56,8 @@ type Service struct {
 	pollThrottle pollThrottle
 }
 
-// New makes the service.
+// New makes the service. With a Store alone it can read one that has no people, such as a backup.
 func New(o Options) *Service {
-	s := newService(o)
-	o.People.SetGrantSource("calendar", s.linkGrants)
-	o.People.SetGrantSource("date poll", s.pollGrants)
-	return s
-}
-
-// newService is enough to read a store that has no people, such as a backup.
-func newService(o Options) *Service {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.ParseMemory = cmp.Or(o.ParseMemory, defaultParseMemory)
 	return &Service{

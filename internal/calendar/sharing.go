@@ -32,12 +32,16 @@ type sharing struct {
 	Grants map[string]grant `json:"grants,omitempty"` // by the id of a person or a group
 	Public bool             `json:"public,omitempty"`
 	Links  []string         `json:"links,omitempty"` // their ids
+	// PublishedBy is to Public what grant.By is to a grant.
+	PublishedBy string `json:"published_by,omitempty"`
 }
 
 type grant struct {
 	Right Right `json:"right"`
 	// Since is the last change before it was given: what was deleted earlier is not shared.
 	Since int64 `json:"since,omitempty"`
+	// By is the id of the manager who gave it in a group's collection; "": unknown. It needs format 6.
+	By string `json:"by,omitempty"`
 }
 
 func (s *sharing) isEmpty() bool { return len(s.Grants) == 0 && !s.Public && len(s.Links) == 0 }
@@ -62,7 +66,7 @@ func owns(p *people.Person, o Owner) bool {
 
 // grantTo is the one place that says what somebody may do in a collection. To be an administrator gives nothing.
 func (s *Service) grantTo(p *people.Person, o Owner, h *head) (grant, error) {
-	best := grant{None, math.MaxInt64}
+	best := grant{Right: None, Since: math.MaxInt64}
 	switch {
 	case !h.live() || p.ID == "" || p.State != people.Active || !o.active():
 		return best, nil
@@ -80,7 +84,7 @@ func (s *Service) grantTo(p *people.Person, o Owner, h *head) (grant, error) {
 	}
 	for to, g := range shared.Grants {
 		if to == p.ID || p.Belongs(to) {
-			best = grant{max(best.Right, g.Right), min(best.Since, g.Since)}
+			best = grant{Right: max(best.Right, g.Right), Since: min(best.Since, g.Since)}
 		}
 	}
 	return best, nil
@@ -263,7 +267,7 @@ func (c *Collection) Share(ctx context.Context, name string, r Right) error {
 		if before, ok := s.Grants[to.ID]; ok {
 			since = before.Since
 		}
-		s.Grants[to.ID] = grant{r, since}
+		s.Grants[to.ID] = grant{r, since, c.issuer()}
 		return nil
 	})
 }
@@ -336,6 +340,7 @@ func (c *Collection) Publish(ctx context.Context, public bool) error {
 	}
 	return c.amendSharing(ctx, c.journal(did, ""), func(s *sharing) error {
 		s.Public = public
+		s.PublishedBy = c.issuer()
 		return nil
 	})
 }

@@ -36,7 +36,7 @@ func (s *Service) Resend(ctx context.Context) error {
 // Tend fetches the feeds that are due, and forgets what is older than Keep. One node calls it about every hour, if it
 // trusts its clock.
 func (s *Service) Tend(ctx context.Context) error {
-	return errors.Join(s.tidySettings(ctx), s.eachAccount(ctx, func(a *account) (err error) {
+	return errors.Join(s.tidySettings(ctx, settings), s.eachAccount(ctx, func(a *account) (err error) {
 		now := s.o.Now()
 		for _, h := range a.heads {
 			if h.live() && h.Feed != nil && a.owner.active() && now.Sub(h.Feed.Tried).Abs() > feedInterval &&
@@ -204,11 +204,11 @@ func (t *step) trimInbox(ctx context.Context) error {
 }
 
 // tidySettings takes from the catalog what is about people who were erased, and groups and rooms that are gone.
-func (s *Service) tidySettings(ctx context.Context) error {
-	names, err := settingNames(s.o.Catalog.View(), settings)
+func (s *Service) tidySettings(ctx context.Context, prefix string) error {
+	names, err := settingNames(s.o.Catalog.View(), prefix)
 	for i := 0; err == nil && i < len(names); i++ {
 		var drop func(*people.Amendment) error
-		if drop, err = s.leftover(ctx, names[i]); drop != nil && err == nil {
+		if drop, err = s.leftover(ctx, prefix[len(settings):]+names[i]); drop != nil && err == nil {
 			err = unlessMissing(s.o.People.Amend(ctx, people.Actor{}, drop))
 		}
 	}

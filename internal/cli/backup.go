@@ -398,6 +398,12 @@ Run the command again to resume after an interruption.
 				fmt.Fprintf(w, "polls\t%d date polls added, with new links\n", m.Polls)
 			}
 			fmt.Fprintf(w, "files\t%d added, in the bucket %s\n", m.Files, or(m.FilesBucket))
+			if m.Settings > 0 {
+				fmt.Fprintf(w, "settings\t%d mail filters and settings added; scripts and replies are turned off\n", m.Settings)
+			}
+			for _, omitted := range x.LeftOut {
+				fmt.Fprintf(w, "left out\t%s\n", omitted)
+			}
 		} else {
 			fmt.Fprintf(w, "has\t%s buckets, %s versions, %s items, %s\n", humanize.Comma(x.Buckets),
 				humanize.Comma(x.Versions), humanize.Comma(x.Items), size(x.Bytes))

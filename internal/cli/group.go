@@ -16,7 +16,7 @@ import (
 func (a *app) groupCommand() *cobra.Command {
 	return a.onNode(group("group", "Manage groups of people",
 		a.groupCreateCommand(), a.groupListCommand(), a.groupShowCommand(), a.groupAddCommand(), a.groupRemoveCommand(),
-		a.groupDeleteCommand()))
+		a.handOverCommand("group", "choir"), a.groupDeleteCommand()))
 }
 
 func (a *app) groupCreateCommand() *cobra.Command {
@@ -129,13 +129,22 @@ func (a *app) groupRemoveCommand() *cobra.Command {
 }
 
 func (a *app) groupDeleteCommand() *cobra.Command {
-	return &cobra.Command{
+	c := &cobra.Command{
 		Use: "delete GROUP", Short: "Delete an empty group", Args: exactly("GROUP"),
-		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
-			if err := c.DeletePeopleGroup(ctx, args[0]); err != nil {
-				return err
-			}
-			return a.deleted("group", args[0])
-		}),
+		Long: `Delete a group that has no members. If it still has data or addresses, give them
+a new owner with "grange group hand-over" first, or delete them with --erase.`,
 	}
+	erase := c.Flags().Bool("erase", false, "permanently delete the group's files, mail, calendars, sites and addresses")
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
+		remove := client.DeletePeopleGroup
+		if *erase {
+			remove = client.ErasePeopleGroup
+		}
+		if err := remove(ctx, args[0]); err != nil {
+			return err
+		}
+		defer a.printHoldings(ctx, client, "group", args[0], notErased)
+		return a.deleted("group", args[0])
+	})
+	return c
 }

@@ -22,6 +22,7 @@ func (a *app) personCommand() *cobra.Command {
 		a.personOverviewCommand(), a.personUpdateCommand(), a.personRecoverCommand(), a.personSuspendCommand(),
 		a.personStateCommand("reinstate", "Reinstate a suspended or closed person", "active"),
 		a.personStateCommand("close", "Close a person's account; the data is kept for the retention period", "leaving"),
+		a.handOverCommand("person", "ada"),
 		a.personEraseCommand(), a.personExportCommand(), a.personInvitationsCommand(), a.personRequestsCommand(),
 		a.personRulesCommand(), a.personGrantsCommand()))
 }
@@ -296,6 +297,7 @@ func (a *app) personStateCommand(verb, short, state string) *cobra.Command {
 		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			p, err := c.ChangePerson(ctx, args[0], admin.PersonChange{State: &state})
 			if err == nil && state != "active" {
+				defer a.printHoldings(ctx, c, "person", args[0], "Others lose these, unless you hand them over:")
 				defer a.tellLeftBehind(ctx, c, args[0])
 			}
 			return errors.Join(err, a.showPerson(p, err))
@@ -321,6 +323,7 @@ close".`,
 		if err := client.ErasePerson(ctx, args[0]); err != nil {
 			return err
 		}
+		defer a.printHoldings(ctx, client, "person", args[0], notErased)
 		return a.deleted("person", args[0])
 	})
 	return c

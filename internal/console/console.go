@@ -188,9 +188,7 @@ func newApps(o Options) *apps {
 	a.association = associationapp.New(associationapp.Options{
 		Affairs: o.Affairs, Calendars: o.Calendars, Operations: o.Operations, GroupCalendars: a.calendar.GroupCalendars,
 	})
-	accountOptions := account.Options{
-		Hosts: o.Hosts, Devices: o.Devices, SealedExports: []account.SealedExport{a.webmail.Export, a.calendar.Export},
-	}
+	accountOptions := account.Options{Hosts: o.Hosts, Devices: o.Devices}
 	accountOptions.Setup.Files = func(ctx context.Context, p *people.Person) error {
 		_, err := o.Files.EnsureHome(ctx, p)
 		return err
@@ -203,7 +201,6 @@ func newApps(o Options) *apps {
 		Admin: o.Admin, MTA: accountOptions.MTA, Sites: o.Web.Sites, Picker: a.picker,
 	})
 	if o.Affairs != nil {
-		accountOptions.ExportRecords = a.association.ExportRecords
 		accountOptions.Setup.IsRegistered = func(c *shell.Request) (bool, error) {
 			parties, err := o.Affairs.PartiesOf(c.Ctx, c.Person().ID)
 			return len(parties) > 0, err

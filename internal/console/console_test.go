@@ -129,6 +129,7 @@ func newWorld(t *testing.T) *world {
 
 // restart makes the console anew from w.options.
 func (w *world) restart() {
+	w.declareKinds()
 	var err error
 	w.pages, err = New(w.options)
 	w.must(err)

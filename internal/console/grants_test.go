@@ -4,6 +4,7 @@ import (
 	"crypto/ed25519"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -57,6 +58,7 @@ func newIssuers(t *testing.T) *issuers {
 		People: w.people, Store: w.parts.Store, Catalog: w.parts.Catalog, Browsers: w.options.Browsers, Issuer: w.site.URL,
 	})
 	w.must(err)
+	w.declareKinds(w.post.MTA.Kinds(w.post.Mailboxes), w.calendars.Kinds())
 	w.cleo = w.post.Person("cleo")
 	w.must(w.people.MakeAdministrator(t.Context(), testActor, w.cleo.ID))
 	w.board = w.post.Group("board", w.bob)
@@ -458,7 +460,7 @@ func TestEveryGrantEndsWithTheRightThatItNeeds(t *testing.T) {
 }
 
 func TestTheTableHasEveryKindOfGrant(t *testing.T) {
-	var covered []people.GrantKind
+	covered := slices.Collect(maps.Keys(openings))
 	for _, g := range standingGrants {
 		covered = append(covered, g.kind)
 	}

@@ -76,6 +76,7 @@ func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
 		"booking.as.": constants(t, "association", "bookingKind"), "export.": constants(t, "../association/books", "Format"),
 		"assembly.is.":         constants(t, "../association/vote", "Stage"),
 		"grant.":               append(constants(t, "../identity/people", "GrantKind"), string(files.GrantShare)),
+		"holding.":             constants(t, "../identity/userdata", "HoldingType"),
 		"access.":              {"none", "read", "write", "members.none", "members.read", "members.write"},
 		"sharing.mail.":        {"read", "write"},
 		"allow.":               constants(t, "../mail/mta", "AllowKind"),

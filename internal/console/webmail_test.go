@@ -12,7 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"grange/internal/identity/people"
 	"grange/internal/lib/id"
 	"grange/internal/mail/mailbox"
 	"grange/internal/mail/mailbox/filter"
@@ -126,7 +125,7 @@ func TestHerDataHasHerMailOnlyWhenSheAsksForIt(t *testing.T) {
 	w := newWorld(t)
 	w.withWebmail().Deliver(mailbox.Owner{Person: w.bob.ID}, "Subject: dear bob\r\n\r\n")
 	var operators strings.Builder
-	w.must(w.people.Export(t.Context(), w.bob.ID, &operators, people.ExportOptions{}))
+	w.must(w.people.Export(t.Context(), w.bob.ID, &operators, nil))
 	for _, c := range [][3]string{
 		{w.browser().logIn("bob").exchange(http.MethodPost, "/account/data", "", "").text, "mail/INBOX.mbox", "dear bob"},
 		{operators.String(), "not-exported.txt", "your mail"},

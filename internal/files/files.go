@@ -94,8 +94,6 @@ func New(o Options) *Files {
 		drafts:        admission.NewAllotment(SpoolBytes>>10, SpoolBytes>>12),
 		digests:       newDigestCache(), paths: newPathCache(),
 	}
-	o.People.SetGrantSource("files", f.linkGrants)
-	o.People.SetGrantSource("shares", f.shareGrants)
 	return f
 }
 

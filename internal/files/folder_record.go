@@ -30,6 +30,8 @@ type folderRecord struct {
 	// Members is the access of a group's members; nil: the managers have not decided, and members have none.
 	Members *Access       `json:"members,omitempty"`
 	Shares  []shareRecord `json:"shares,omitempty"`
+	// FormerShare is the key of the share that was handed over as this folder. It needs format 6.
+	FormerShare string `json:"former_share,omitempty"`
 }
 
 // shareRecord is a shared file or folder with all its recipients.

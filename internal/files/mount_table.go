@@ -73,6 +73,9 @@ func (t mountTarget) identities() []mountTarget {
 		{FolderID: t.FolderID, Created: t.Created}, // restored alone, with a new id
 		{Bucket: t.Bucket, Path: t.Path},           // shared again, or handed over to her
 	}
+	if t.Share != "" {
+		all = append(all, mountTarget{Share: t.Share}) // handed over to a new owner
+	}
 	if t.Own {
 		all = append(all, mountTarget{FolderID: t.FolderID, Own: true}) // her own bucket, deleted and made again
 	}
@@ -109,6 +112,9 @@ func newMountTable(view mountView, claims []mountClaim, folders []TopFolder) *mo
 		byFolded: map[string]*mountClaim{}, latest: map[*TopFolder]*mountClaim{},
 	}
 	for i := range folders {
+		if key := folders[i].formerShare; key != "" {
+			t.folders[mountTarget{Share: key}] = &folders[i]
+		}
 		for _, identity := range targetOf(&folders[i]).identities() {
 			t.folders[identity] = &folders[i]
 		}

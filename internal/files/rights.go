@@ -103,7 +103,7 @@ func (r *personRights) manages(account id.Account) bool {
 func (r *personRights) wholeBucket(b *catalog.Bucket, record *folderRecord) TopFolder {
 	top := TopFolder{
 		ID: b.Name, Name: cmp.Or(record.Name, b.Name), Bucket: b, Created: b.Created, Site: isWebsite(b),
-		Owner: r.person.Label(), Home: record.Home && b.Account == r.person.Account,
+		Owner: r.person.Label(), Home: record.Home && b.Account == r.person.Account, formerShare: record.FormerShare,
 	}
 	if g := r.groups[b.Account]; g != nil {
 		top.Kind = GroupFolder

@@ -154,7 +154,7 @@ func (f *Files) cleanUpShares(ctx context.Context) error {
 		if recipients[account][recipient] || f.o.Now().Sub(hint.Value.Written) < hintGracePeriod {
 			return nil
 		}
-		_, err = f.o.Catalog.SetSetting(ctx, sharerHints.Change(hint.Key, nil, hint.Revision))
+		err = db.WriteSetting(ctx, f.o.Catalog, sharerHints.Change(hint.Key, nil, hint.Revision))
 		if errors.Is(err, catalog.ErrConflict) { // shared again meanwhile
 			return nil
 		}

@@ -53,9 +53,6 @@ func syncBucketName(of id.Account) string {
 	return fmt.Sprintf("%ssync-%x", store.ServicePrefix, of[:16])
 }
 
-// IsSyncBucket reports whether a bucket holds the sync state of an account.
-func IsSyncBucket(name string) bool { return strings.HasPrefix(name, store.ServicePrefix+"sync-") }
-
 // syncRows returns the partition with the change counters and file IDs of the tree's bucket, and makes its bucket.
 func (t *Tree) syncRows(ctx context.Context) (db.Partition, error) {
 	s := t.files.o.Store // the tree's own has a view of the catalog without a bucket that is made now

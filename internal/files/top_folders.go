@@ -53,6 +53,8 @@ type TopFolder struct {
 	Members   Access
 	Undecided bool
 	Created   time.Time // of a share: when she got it
+
+	formerShare string // see folderRecord
 }
 
 // IsOwn reports whether the folder is the person's own.

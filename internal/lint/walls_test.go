@@ -51,7 +51,8 @@ var house = []tier{
 		name: "services",
 		packages: "web/site web/hostname files identity/people mail/mailbox mail/mta calendar association ops/backup " +
 			"ops/alert dns/dnszone dns/dnsprovider identity/audit identity/notify netx/webpush mail/lists identity/applogin " +
-			"apps/keyspace apps/clusterca apps/lease apps/postgres apps/runner apps/volume identity/userdata",
+			"apps/keyspace apps/clusterca apps/lease apps/postgres apps/runner apps/volume identity/userdata " +
+			"web/certificates",
 		callsStore: true,
 	},
 	{name: "the store", packages: "store"},
@@ -63,7 +64,7 @@ var house = []tier{
 	{
 		name: "what works with the parts",
 		packages: "store/access store/kms store/notify cluster/replica cluster/membership cluster/repair " +
-			"cluster/rebalance web/certificates",
+			"cluster/rebalance",
 		apart: true,
 	},
 	{

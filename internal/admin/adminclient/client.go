@@ -94,7 +94,11 @@ func call[Req, Resp any](
 	if err != nil {
 		return out, err
 	}
-	resp, err := c.send(c.http, req)
+	client := *c.http
+	if op.NoTimeout {
+		client.Timeout = 0
+	}
+	resp, err := c.send(&client, req)
 	if err != nil {
 		return out, err
 	}

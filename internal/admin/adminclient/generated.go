@@ -982,9 +982,27 @@ func (c *Client) PeopleGroup(ctx context.Context, group string) (admin.PeopleGro
 }
 
 // DeletePeopleGroup calls DELETE /v1/groups/{group}.
-// Delete a group that has no members.
+// Delete a group that has neither members nor data.
 func (c *Client) DeletePeopleGroup(ctx context.Context, group string) error {
 	return errorOf(fetch(ctx, c, admin.OpDeletePeopleGroup, nil, group))
+}
+
+// ErasePeopleGroup calls POST /v1/groups/{group}/erase.
+// Delete a group that has no members, with all its data.
+func (c *Client) ErasePeopleGroup(ctx context.Context, group string) error {
+	return errorOf(fetch(ctx, c, admin.OpErasePeopleGroup, nil, group))
+}
+
+// Holdings calls GET /v1/holdings/{owner}.
+// List what others lose when a person leaves or a group is deleted.
+func (c *Client) Holdings(ctx context.Context, owner string) (admin.HoldingList, error) {
+	return fetch(ctx, c, admin.OpHoldings, nil, owner)
+}
+
+// HandOver calls POST /v1/holdings/{owner}/hand-over.
+// Give holdings of a closed account or an empty group to a new owner.
+func (c *Client) HandOver(ctx context.Context, owner string, in admin.HandOver) (admin.HoldingList, error) {
+	return call(ctx, c, admin.OpHandOver, in, nil, owner)
 }
 
 // AddMember calls PUT /v1/groups/{group}/members/{person}.

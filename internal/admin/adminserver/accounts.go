@@ -9,6 +9,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/id"
 	"grange/internal/store/access"
+	"grange/internal/store/db"
 )
 
 func toAccount(v catalog.View, a catalog.Account) (admin.Account, error) {
@@ -121,15 +122,14 @@ func (s *Server) changeAccount(r *http.Request, ch admin.AccountChange) (admin.A
 
 // setNewBuckets says how open the account's next buckets are; "" leaves it to the nodes.
 func (s *Server) setNewBuckets(ctx context.Context, a id.Account, n access.NewBuckets) error {
-	change := catalog.SettingChange{Name: access.NewBucketsOfAccount(a)}
+	var value *[]byte
 	switch {
 	case n.Known():
-		change.Value = []byte(n)
+		value = new([]byte(n))
 	case n != "":
 		return &admin.Error{Code: admin.Invalid, Message: `new_buckets is "open", "closed" or empty`}
 	}
-	_, err := s.o.Catalog.SetSetting(ctx, change)
-	return err
+	return db.RawSetting(access.NewBucketsOfAccount(a)).Set(ctx, s.o.Catalog, "", value)
 }
 
 func (s *Server) deleteAccount(r *http.Request) error {

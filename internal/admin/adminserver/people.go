@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"grange/internal/admin"
-	"grange/internal/association/vote"
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
@@ -20,6 +19,7 @@ import (
 type People interface {
 	AccessKeys
 	StandingGrants
+	Departures
 	PeopleMigration
 
 	Create(ctx context.Context, by people.Actor, n people.NewPerson) (*people.Person, string, error)
@@ -31,7 +31,7 @@ type People interface {
 	Suspend(ctx context.Context, by people.Actor, personID, reason string) (*people.Person, error)
 	Belongings(ctx context.Context, p *people.Person) ([]people.Belonging, error)
 	Erase(ctx context.Context, by people.Actor, personID string) error
-	Export(ctx context.Context, personID string, w io.Writer, o people.ExportOptions) error
+	Export(ctx context.Context, personID string, w io.Writer, keys [][]byte) error
 	ConfirmPerson(ctx context.Context, by people.Actor, personID string) error
 	MakeAdministrator(ctx context.Context, by people.Actor, personID string) error
 	RecoveryLink(
@@ -250,11 +250,7 @@ func (s *Server) exportPerson(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/zip")
 	w.Header().Set("Content-Disposition", `attachment; filename="`+p.Name+`.zip"`)
-	var o people.ExportOptions
-	if s.o.Affairs != nil {
-		o.Records = vote.New(s.o.Affairs).Export
-	}
-	if err := s.o.People.Export(r.Context(), p.ID, w, o); err != nil {
+	if err := s.o.People.Export(r.Context(), p.ID, w, nil); err != nil {
 		s.log.LogAttrs(r.Context(), slog.LevelWarn, "export broken off", slog.String("request_id", requestID(r.Context())),
 			slog.Any("error", err))
 		panic(http.ErrAbortHandler)

@@ -162,9 +162,7 @@ func (s *Server) storeRoute(
 			return admin.Route{}, err
 		}
 	}
-	_, err := s.o.Catalog.SetSetting(ctx, catalog.SettingChange{
-		Name: programs.Setting(to.Name()), Value: to.Encode(), Expected: &revision,
-	})
+	_, err := routeSettings.Swap(ctx, s.o.Catalog, to.Name(), new(to.Encode()), revision)
 	if err != nil {
 		return admin.Route{}, err
 	}
@@ -251,9 +249,7 @@ func (s *Server) removeRoute(r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	_, err = s.o.Catalog.SetSetting(r.Context(), catalog.SettingChange{
-		Name: programs.Setting(found.Name()), Expected: &revision,
-	})
+	_, err = routeSettings.Swap(r.Context(), s.o.Catalog, found.Name(), nil, revision)
 	return err
 }
 

@@ -11,6 +11,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/format"
 	programs "grange/internal/netx/route"
+	"grange/internal/store/db"
 )
 
 // maxRouteAttempts is how often a change of a TCP route is tried when others change the route at the same time.
@@ -141,9 +142,7 @@ func (s *Server) storeTCPRoute(
 	if err := s.o.Catalog.Allow(ctx, format.Five); err != nil {
 		return admin.TCPRoute{}, err
 	}
-	_, err = s.o.Catalog.SetSetting(ctx, catalog.SettingChange{
-		Name: programs.TCPSettings + to.Name, Value: to.Encode(), Expected: &revision,
-	})
+	_, err = tcpRouteSettings.Swap(ctx, s.o.Catalog, to.Name, new(to.Encode()), revision)
 	if err != nil {
 		return admin.TCPRoute{}, err
 	}
@@ -218,9 +217,9 @@ func (s *Server) removeTCPRoute(r *http.Request) error {
 		return err
 	}
 	for _, removal := range []catalog.SettingChange{
-		{Name: programs.TCPSettings + found.Name, Expected: &revision}, {Name: programs.PrimarySettings + found.Name},
+		tcpRouteSettings.Change(found.Name, nil, revision), primarySettings.Overwrite(found.Name, nil),
 	} {
-		if _, err := s.o.Catalog.SetSetting(r.Context(), removal); err != nil {
+		if err := db.WriteSetting(r.Context(), s.o.Catalog, removal); err != nil {
 			return err
 		}
 	}

@@ -114,10 +114,7 @@ func (s *Server) setWebhook(r *http.Request, n admin.NewWebhook) (admin.Webhook,
 			return admin.Webhook{}, fmt.Errorf("limit a webhook to some accounts: %w", err)
 		}
 	}
-	if _, err := s.o.Catalog.SetSetting(r.Context(), catalog.SettingChange{
-		Name:  notify.Setting(t.Name),
-		Value: t.Encode(),
-	}); err != nil {
+	if err := webhookSettings.Set(r.Context(), s.o.Catalog, t.Name, new(t.Encode())); err != nil {
 		return admin.Webhook{}, err
 	}
 	out, err := toWebhook(v, t)
@@ -134,6 +131,5 @@ func (s *Server) deleteWebhook(r *http.Request) error {
 	if _, err := v.Setting(notify.Setting(name)); errors.Is(err, catalog.ErrNotFound) {
 		return &admin.Error{Code: admin.NotFound, Message: "there is no webhook " + name}
 	}
-	_, err = s.o.Catalog.SetSetting(r.Context(), catalog.SettingChange{Name: notify.Setting(name)})
-	return err
+	return webhookSettings.Set(r.Context(), s.o.Catalog, name, nil)
 }

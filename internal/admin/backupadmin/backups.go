@@ -12,13 +12,12 @@ import (
 	"time"
 
 	"grange/internal/admin"
-	"grange/internal/calendar"
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/userdata"
 	"grange/internal/lib/id"
 	"grange/internal/lib/kv"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/worker"
-	"grange/internal/mail/mailbox"
 	"grange/internal/ops/backup"
 	"grange/internal/ops/backup/repo"
 	"grange/internal/ops/backup/target"
@@ -30,13 +29,12 @@ const backupPatience = 10 * time.Second
 
 // Options connect a Service to its node.
 type Options struct {
-	Self      id.Node
-	Program   string // the version of the program
-	Dir       string // for caches and the scratch store
-	Store     *store.Store
-	Catalog   *catalog.Client
-	Mailboxes *mailbox.Service
-	Calendars *calendar.Service
+	Self    id.Node
+	Program string // the version of the program
+	Dir     string // for caches and the scratch store
+	Store   *store.Store
+	Catalog *catalog.Client
+	Kinds   userdata.Kinds
 	// DiskTight reports that the disk of Dir is nearly full.
 	DiskTight func() bool
 	// Leads reports whether this node leads a group.
@@ -113,7 +111,7 @@ func (b *Service) with(
 	}()
 	job, err := backup.Open(ctx, backup.Options{
 		Store: b.o.Store, Catalog: b.o.Catalog, Target: at, Passphrase: t.Passphrase, Program: b.o.Program, Tell: tell,
-		Logger: b.o.Logger, Mailboxes: b.o.Mailboxes, Calendars: b.o.Calendars,
+		Logger: b.o.Logger, Kinds: b.o.Kinds,
 		Scratch: b.openScratch, ScratchFull: b.o.DiskTight,
 		Holder: repo.Holder{ID: b.o.Self[:], Purpose: "node " + b.o.Self.Short()},
 		Cache: func(id string) (kv.Store, error) {

@@ -16,6 +16,7 @@ import (
 	"grange/internal/ops/health"
 	"grange/internal/raft/transport"
 	"grange/internal/store/access"
+	"grange/internal/store/db"
 )
 
 func toWaiting(w membership.Waiting) admin.WaitingNode {
@@ -111,8 +112,7 @@ func (c *Service) Block(ctx context.Context, name string) (admin.Blocked, error)
 		return out, nil
 	}
 	// It could make sessions with the key of these. Those that are open end; their clients ask for new ones.
-	_, err = c.o.Catalog.SetSetting(ctx, catalog.SettingChange{Name: access.SessionKeySetting})
-	return out, err
+	return out, db.RawSetting(access.SessionKeySetting).Set(ctx, c.o.Catalog, "", nil)
 }
 
 // decideWithout tells whether every group has a majority that can be reached from here without the node.

@@ -110,7 +110,7 @@ func (l *leaseState) change() catalog.SettingChange {
 }
 
 func (s *Service) write(ctx context.Context, l *leaseState) error {
-	if _, err := s.o.Catalog.SetSetting(ctx, l.change()); err != nil {
+	if err := db.WriteSetting(ctx, s.o.Catalog, l.change()); err != nil {
 		return fmt.Errorf("write lease %s: %w", l.name, err)
 	}
 	return nil

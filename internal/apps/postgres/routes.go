@@ -12,6 +12,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/phrase"
 	"grange/internal/netx/route"
+	"grange/internal/store/db"
 )
 
 const (
@@ -163,7 +164,7 @@ func (s *Service) applyRoutesOnce(ctx context.Context, name string) error {
 		return err
 	}
 	for _, change := range changes {
-		if _, err := s.Catalog.SetSetting(ctx, change); err != nil {
+		if err := db.WriteSetting(ctx, s.Catalog, change); err != nil {
 			return err
 		}
 	}
@@ -195,15 +196,13 @@ func routeChanges(c *clusterRecord, stored []storedRoute) (changes []catalog.Set
 				foreign[i].Name)
 		}
 		if !bytes.Equal(old.setting.Value, r.Encode()) {
-			changes = append(changes, catalog.SettingChange{
-				Name: route.TCPSettings + r.Name, Value: r.Encode(), Expected: &old.setting.Revision,
-			})
+			changes = append(changes, db.RawSetting(route.TCPSettings).Change(r.Name, new(r.Encode()), old.setting.Revision))
 		}
 	}
 	for _, r := range obsolete {
-		changes = append(changes, catalog.SettingChange{Name: r.setting.Name, Expected: &r.setting.Revision})
+		changes = append(changes, db.RawSetting(route.TCPSettings).Change(r.Name, nil, r.setting.Revision))
 		if r.SinglePrimary {
-			changes = append(changes, catalog.SettingChange{Name: route.PrimarySettings + r.Name})
+			changes = append(changes, db.RawSetting(route.PrimarySettings).Overwrite(r.Name, nil))
 		}
 	}
 	return changes, nil

@@ -1,9 +1,7 @@
 package vote
 
 import (
-	"archive/zip"
 	"context"
-	"encoding/json"
 	"errors"
 	"slices"
 
@@ -29,33 +27,6 @@ type OwnBallot struct {
 	Secret bool   `json:"secret"`
 	// Says is empty unless the vote is open to all eyes and counted. Nothing links a secret one to her.
 	Says string `json:"says,omitempty"`
-}
-
-// Export adds what the register and the votes have of a person to the archive of her data, as membership.json and
-// votes.json. It does so also while the affairs are turned off, since that deletes nothing.
-func (s Service) Export(ctx context.Context, p *people.Person, archive *zip.Writer) error {
-	if used, err := s.Affairs.Used(ctx); !used {
-		return err
-	}
-	add := func(name string, content any) error {
-		file, err := archive.CreateHeader(&zip.FileHeader{Name: name, Modified: s.Affairs.Now()})
-		if err != nil {
-			return err
-		}
-		return json.NewEncoder(file).Encode(content)
-	}
-	parties, err := s.Affairs.PartiesOf(ctx, p.ID)
-	if err == nil && len(parties) > 0 {
-		err = add("membership.json", parties)
-	}
-	if err != nil {
-		return err
-	}
-	parts, err := s.parts(ctx, p)
-	if len(parts) == 0 {
-		return err
-	}
-	return add("votes.json", parts)
 }
 
 // parts lists those of all voters for which a person has logged in. It reads every sitting, so it is not for pages.

@@ -114,7 +114,7 @@ func New(o Options) *Service {
 var subscriberTable db.Table[subscriber] // by collection, person
 
 func (s *Service) partition(ctx context.Context) (db.Partition, error) {
-	return db.SystemPartition(ctx, s.o.Store, bucket, "subscribers")
+	return db.SystemPartition(ctx, s.o.Store, bucket, partitionKey)
 }
 
 // update drops the devices that have expired, and writes what edit makes of the rest.

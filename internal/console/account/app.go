@@ -3,13 +3,10 @@
 package account
 
 import (
-	"archive/zip"
-	"context"
 	"embed"
 
 	"grange/internal/console/shell"
 	"grange/internal/identity/auth"
-	"grange/internal/identity/people"
 	"grange/internal/mail/mta"
 )
 
@@ -25,9 +22,6 @@ type Options struct {
 	MTA     *mta.MTA
 	Devices Devices
 	Setup   Setup
-	// ExportRecords adds to a data export what needs no private key; nil: there is nothing.
-	ExportRecords func(context.Context, *people.Person, *zip.Writer) error
-	SealedExports []SealedExport
 }
 
 // App is the application with its dependencies. Make it with New.
@@ -56,6 +50,3 @@ type request struct {
 type route = shell.AppRoute[*request]
 
 func (a *App) wrap(c *shell.Request) *request { return &request{Request: c, app: a} }
-
-// SealedExport adds to a data export what only the requester's own session can decrypt.
-type SealedExport func(*shell.Request, *zip.Writer) error

@@ -3,7 +3,6 @@
 package association
 
 import (
-	"archive/zip"
 	"context"
 	"embed"
 	"html/template"
@@ -77,8 +76,3 @@ func (a *App) functions(*shell.Language) template.FuncMap {
 
 // ServeDocument sends a receipt or the document of a note at the content origin.
 func (a *App) ServeDocument(c *shell.Request) error { return a.wrap(c).sendDocument() }
-
-// ExportRecords adds a person's part in the association's affairs to her data export.
-func (a *App) ExportRecords(ctx context.Context, p *people.Person, archive *zip.Writer) error {
-	return a.votes.Export(ctx, p, archive)
-}

@@ -1,7 +1,6 @@
 package calendar
 
 import (
-	"archive/zip"
 	"cmp"
 	"errors"
 	"io"
@@ -331,27 +330,6 @@ func exportCollection(c *request, s *shelf) error {
 	return c.SendDownload(name, "application/octet-stream", func(w io.Writer) error {
 		return calendar.Export(c.Ctx, w, "", s.In)
 	})
-}
-
-// exportCollections adds her own calendars and address books to the archive of all her data.
-func (c *request) exportCollections(archive *zip.Writer) error {
-	add := func(s *shelf) error {
-		for _, one := range s.All {
-			if one.Owner.ID != c.Person().ID {
-				continue
-			}
-			name := s.URL("/")[1:] + url.PathEscape(one.Name) + s.kind.Extension()
-			file, err := archive.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, Modified: c.Now()})
-			if err == nil {
-				err = calendar.Export(c.Ctx, file, "", one)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	return errors.Join(c.withShelf(calendar.Calendar, add), c.withShelf(calendar.AddressBook, add), c.exportPolls(archive))
 }
 
 func deleteCollection(c *request, s *shelf) error { return c.Saved(s.URL("/all"), s.In.Delete(c.Ctx)) }

@@ -1,10 +1,7 @@
 package calendar
 
 import (
-	"archive/zip"
 	"cmp"
-	"encoding/json"
-	"fmt"
 	"strconv"
 	"time"
 
@@ -252,28 +249,4 @@ func choosePollDate(c *request, p *pollPage) error {
 	}
 	name, err := s.In.ChoosePollDate(c.Ctx, p.ID, p.Choice.Index, c.HTTP.PostForm["invite"])
 	return c.Saved(s.About("/event", "name", name), err)
-}
-
-// exportPolls adds her polls with their answers to the archive of all her data, without the secrets of their links.
-func (c *request) exportPolls(archive *zip.Writer) error {
-	return c.withShelf(calendar.Calendar, func(s *shelf) error {
-		polls, err := s.home.Polls(c.Ctx)
-		if err != nil {
-			return fmt.Errorf("list polls: %w", err)
-		}
-		for _, p := range polls {
-			name := "polls/" + shell.Slug(p.Title) + "-" + p.ID[:8] + ".json"
-			file, err := archive.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, Modified: c.Now()})
-			if err != nil {
-				return fmt.Errorf("add %s: %w", name, err)
-			}
-			p.Code = ""
-			encoder := json.NewEncoder(file)
-			encoder.SetIndent("", "  ")
-			if err := encoder.Encode(p); err != nil {
-				return fmt.Errorf("write %s: %w", name, err)
-			}
-		}
-		return nil
-	})
 }

@@ -1,7 +1,6 @@
 package calendar
 
 import (
-	"archive/zip"
 	"slices"
 	"strings"
 
@@ -38,12 +37,4 @@ func (a *App) GroupCalendars(c *shell.Request, groupID string) (found []*calenda
 		return nil
 	})
 	return found, err
-}
-
-// Export adds the requester's own calendars and address books to a data export; nothing if the service is off.
-func (a *App) Export(c *shell.Request, archive *zip.Writer) error {
-	if a.Calendars == nil {
-		return nil
-	}
-	return a.wrap(c).exportCollections(archive)
 }

@@ -152,37 +152,6 @@ func suspend(c *request) error {
 	return c.Done("suspended", "/people/"+p.ID)
 }
 
-// closePage says what becomes of the things of somebody who leaves.
-type closePage struct {
-	*people.Person
-	Has  []people.Belonging
-	Ends time.Time // when it is deleted, if she leaves now
-}
-
-func showClose(c *request) error {
-	p, err := c.People.Person(c.Ctx, c.HTTP.PathValue("person"))
-	if err != nil {
-		return err
-	}
-	has, err := c.People.Belongings(c.Ctx, p)
-	if err != nil {
-		return err
-	}
-	rules, err := c.People.Rules(c.Ctx)
-	if err != nil {
-		return err
-	}
-	return c.Show("close", closePage{p, has, rules.Ends(c.Now())})
-}
-
-func closePerson(c *request) error {
-	p, err := c.People.SetState(c.Ctx, c.Actor(), c.HTTP.PathValue("person"), people.Leaving)
-	if err != nil {
-		return err
-	}
-	return c.Done("closed", "/people/"+p.ID)
-}
-
 func letIn(c *request) error {
 	p, err := c.People.SetState(c.Ctx, c.Actor(), c.HTTP.PathValue("person"), people.Active)
 	if err != nil {

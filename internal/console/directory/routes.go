@@ -18,6 +18,8 @@ var togetherRoutes = []*route{
 	shell.Form("/groups/{group}", "add", access.PeopleManageGroup, addMember),
 	shell.Form("/groups/{group}", "take-out", access.PeopleManageGroup, takeOutMember),
 	shell.Form("/groups/{group}", "delete", access.PeopleManage, deleteGroup),
+	shell.Page("/groups/{group}/delete", access.PeopleManage, showDeleteGroup).AfterLogin(),
+	shell.Form("/groups/{group}/delete", "", access.PeopleManage, handOverAndDeleteGroup).AfterLogin(),
 	shell.Page("/invitations", access.PeopleInvite, showInvitations),
 	shell.Form("/invitations", "", access.PeopleInvite, invite),
 	shell.Form("/invitations", "revoke", access.PeopleInvite, revoke),

@@ -10,6 +10,7 @@ import (
 	"grange/internal/console/shell/picker"
 	"grange/internal/console/shell/spaces"
 	"grange/internal/files"
+	"grange/internal/identity/people"
 	"grange/internal/store/access"
 )
 
@@ -34,9 +35,12 @@ type sharePage struct {
 	Levels                    []files.Access
 	HasTrash                  bool
 	Links                     []*files.Link
-	Prefix                    string // of the links' addresses
-	Days                      []int
-	Sizes                     []int64
+	// Opening are the links by which visitors read the path: its own, and those of the folders above it.
+	Opening []*files.Link
+	S3      []people.Grant
+	Prefix  string // of the links' addresses
+	Days    []int
+	Sizes   []int64
 }
 
 // isWithin reports whether a path is a file or folder, or below that folder.
@@ -64,6 +68,15 @@ func showSharing(c *request, at *spaces.Location) error {
 		}
 	}
 	if p.Links, err = at.Tree.Links(c.Ctx); err != nil {
+		return err
+	}
+	for _, l := range p.Links {
+		if l.UploadMax == 0 && isWithin(at.Path, l.Path) {
+			p.Opening = append(p.Opening, l)
+		}
+	}
+	p.S3, err = at.Tree.S3Access(c.Ctx)
+	if err != nil {
 		return err
 	}
 	p.Links = slices.DeleteFunc(p.Links, func(l *files.Link) bool { return !isWithin(l.Path, at.Path) })

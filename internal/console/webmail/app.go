@@ -2,7 +2,6 @@
 package webmail
 
 import (
-	"archive/zip"
 	"embed"
 	"errors"
 	"math"
@@ -88,16 +87,6 @@ func (a *App) InUse() bool { return a.Mail != nil && a.Mail.MTA.InUse() }
 
 // ServePart sends a part of a message at the content origin.
 func (a *App) ServePart(c *shell.Request) error { return a.wrap(c).servePart() }
-
-// Export adds the requester's own mailbox to a data export, as mbox files; nothing if the service is off.
-func (a *App) Export(c *shell.Request, archive *zip.Writer) error {
-	if a.Mail == nil {
-		return nil
-	}
-	return inMail(func(c *request, d *mailboxView) error {
-		return migrate.WriteMboxes(c.Ctx, d.All[0], archive, c.Now())
-	})(a.wrap(c))
-}
 
 // explain shows the form again if a submission was rejected, or if an address that was typed does not exist.
 func explain(c *shell.Request, err error) (status int, text string) {

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"grange/internal/cluster/catalog"
@@ -44,7 +45,11 @@ func (c CatalogStore) Save(ctx context.Context, name string, value []byte, revis
 	if err := c.Catalog.Allow(ctx, format.Five); err != nil {
 		return err
 	}
-	_, err := c.Catalog.SetSetting(ctx, catalog.SettingChange{Name: name, Value: value, Expected: &revision})
+	stored := &value
+	if value == nil {
+		stored = nil
+	}
+	_, err := providerSettings.Swap(ctx, c.Catalog, strings.TrimPrefix(name, providerSettings.Prefix), stored, revision)
 	return err
 }
 

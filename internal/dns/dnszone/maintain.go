@@ -77,7 +77,7 @@ func (s *Service) updateStatus(ctx context.Context, zone string, change func(*zo
 		return err
 	}
 	change(status.Value)
-	_, err = s.o.Catalog.SetSetting(ctx, statusSetting.Change(zone, status.Value, status.Revision))
+	err = db.WriteSetting(ctx, s.o.Catalog, statusSetting.Change(zone, status.Value, status.Revision))
 	if err != nil {
 		return fmt.Errorf("store the status of the zone %s: %w", zone, err)
 	}
@@ -102,7 +102,7 @@ func (s *Service) removeLeftovers(ctx context.Context, v catalog.View) error {
 		}),
 	)
 	for _, change := range leftovers {
-		_, failure := s.o.Catalog.SetSetting(ctx, change)
+		failure := db.WriteSetting(ctx, s.o.Catalog, change)
 		err = errors.Join(err, failure)
 	}
 	return err

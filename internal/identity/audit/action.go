@@ -15,6 +15,7 @@ const (
 	GrantsRevoked          Action = "grants revoked"
 	GroupCreated           Action = "group created"
 	GroupDeleted           Action = "group deleted"
+	HandedOver             Action = "handed over"
 	GroupJoined            Action = "joined group"
 	GroupLeft              Action = "left group"
 	PasswordChanged        Action = "password changed"

@@ -88,7 +88,6 @@ func New(o Options) (*Server, error) {
 	}
 	s.decoder.IgnoreUnknownKeys(true)
 	o.People.OnEnd(func(personID string) { s.enqueue(ended{person: personID}) })
-	o.People.SetGrantSource("login token", s.tokenGrants)
 	AcceptMailTokens(o)
 	return s, nil
 }

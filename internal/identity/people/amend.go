@@ -6,6 +6,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
+	"grange/internal/store/db"
 )
 
 // Why something about mail is refused.
@@ -27,7 +28,11 @@ type Amendment struct {
 
 // Set writes a setting that still has the revision, 0 for none. A nil value deletes it.
 func (a *Amendment) Set(name string, value []byte, revision uint64) {
-	a.edit.write(catalog.SettingChange{Name: name, Value: value, Expected: &revision})
+	stored := &value
+	if value == nil {
+		stored = nil
+	}
+	a.edit.write(db.RawSetting(name).Change("", stored, revision))
 }
 
 // Write adds the result of [db.Setting.Change] to the amendment.

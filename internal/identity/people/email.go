@@ -103,3 +103,15 @@ func (s *People) ConfirmEmail(ctx context.Context, by Actor, proof string) error
 	})
 	return err
 }
+
+// unconfirmEmail takes the confirmation from a person's contact address, also that as her address for password resets.
+func (s *People) unconfirmEmail(ctx context.Context, by Actor, personID string) error {
+	_, err := s.changePerson(ctx, by, personID, func(_ *edit, p *Person) error {
+		p.EmailVouched = false
+		if p.EmailIsHers() {
+			p.Reset = nil
+		}
+		return nil
+	})
+	return err
+}

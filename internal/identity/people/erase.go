@@ -2,11 +2,8 @@ package people
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 
-	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
 )
 
@@ -37,52 +34,7 @@ func (s *People) Erase(ctx context.Context, by Actor, personID string) error {
 	if err != nil {
 		return err
 	}
-	items, err := s.itemsOf(ctx, p.ID)
-	if err != nil {
-		return err
-	}
-	if err := items.DeleteAll(ctx); err != nil {
-		return err
-	}
-	return s.eraseAccount(ctx, p)
-}
-
-// eraseAccount deletes what an account has, and then itself.
-func (s *People) eraseAccount(ctx context.Context, p *Person) error {
-	v, err := s.o.Catalog.Read(ctx)
-	if err != nil {
-		return err
-	}
-	if _, err := v.Account(p.Account); errors.Is(err, catalog.ErrNotFound) {
-		return nil
-	}
-	var errs []error
-	err = eachBucket(v, p, func(b *catalog.Bucket) error {
-		if err := s.o.Store.EraseBucket(ctx, b); err != nil {
-			errs = append(errs, fmt.Errorf("bucket %s: %w", b.Name, err))
-		}
-		return nil
-	})
-	if err = errors.Join(append(errs, err)...); err != nil {
-		return err
-	}
-	for {
-		keys, _, err := v.AccountKeys(p.Account, catalog.Page{})
-		if err != nil {
-			return err
-		}
-		if len(keys) == 0 {
-			return s.o.Catalog.DeleteAccount(ctx, p.Account)
-		}
-		for i := range keys {
-			if err := s.o.Catalog.DeleteKey(ctx, keys[i].ID); err != nil && !errors.Is(err, catalog.ErrNotFound) {
-				return err
-			}
-		}
-		if v, err = s.o.Catalog.Read(ctx); err != nil {
-			return err
-		}
-	}
+	return s.finishErasure(ctx, by, p)
 }
 
 // websiteDocument is what a bucket has that is shown as a site.
@@ -101,35 +53,13 @@ func (s *People) Belongings(ctx context.Context, p *Person) (all []Belonging, er
 	if err != nil {
 		return nil, err
 	}
-	err = eachBucket(v, p, func(b *catalog.Bucket) error {
+	buckets, err := p.AsOwner(v).Buckets()
+	for _, b := range buckets {
 		stats, err := s.o.Store.Stats(ctx, b)
-		all = append(all, Belonging{b.Name, b.Config[websiteDocument] != nil, stats.Bytes + stats.ItemBytes})
-		return err
-	})
-	return all, err
-}
-
-// eachBucket visits the buckets of a person's account, with their documents.
-func eachBucket(v catalog.View, p *Person, visit func(*catalog.Bucket) error) error {
-	for page := (catalog.Page{}); ; {
-		buckets, next, err := v.AccountBuckets(p.Account, page)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		for i := range buckets {
-			b, err := v.Bucket(buckets[i].ID)
-			if errors.Is(err, catalog.ErrNotFound) {
-				continue // it was deleted meanwhile
-			}
-			if err != nil {
-				return err
-			}
-			if err := visit(b); err != nil {
-				return err
-			}
-		}
-		if page.After = next; next == "" {
-			return nil
-		}
+		all = append(all, Belonging{b.Name, b.Config[websiteDocument] != nil, stats.Bytes + stats.ItemBytes})
 	}
+	return all, err
 }

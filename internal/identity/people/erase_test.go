@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/files"
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
+	"grange/internal/identity/userdata"
 	"grange/internal/store"
 	"grange/internal/store/access"
 )
@@ -37,13 +39,18 @@ func (w *world) write(bucket, key, text string) {
 	}
 }
 
+func (w *world) kindsWithFiles() userdata.Kinds {
+	folders := files.New(files.Options{Store: w.parts.Store, Catalog: w.parts.Catalog, People: w.People, Now: time.Now})
+	return append(w.Kinds(), folders.Kinds()...)
+}
+
 func TestAnExportThatFailsDoesNotLookWhole(t *testing.T) {
 	w := newWorld(t)
 	w.write("photos", "cat.txt", strings.Repeat("a cat", 10_000))
 	var raw bytes.Buffer
-	err := w.Export(t.Context(), w.ada.ID, &raw, people.ExportOptions{
-		Records: func(context.Context, *people.Person, *zip.Writer) error { return io.ErrClosedPipe },
-	})
+	fail := func(context.Context, *userdata.Archive) error { return io.ErrClosedPipe }
+	w.SetKinds(append(w.kindsWithFiles(), userdata.Kind{Download: userdata.DownloadFunc(fail)}))
+	err := w.Export(t.Context(), w.ada.ID, &raw, nil)
 	if !errors.Is(err, io.ErrClosedPipe) {
 		t.Errorf("got %v, want the error of the service", err)
 	}
@@ -57,8 +64,9 @@ func TestExportHasEverythingAboutAPerson(t *testing.T) {
 	w.write("photos", "2026/cat.txt", "a cat")
 	w.write("photos", "../escape.txt", "nowhere else")
 	w.logIn()
+	w.SetKinds(w.kindsWithFiles())
 	var raw bytes.Buffer
-	if err := w.Export(t.Context(), w.ada.ID, &raw, people.ExportOptions{}); err != nil {
+	if err := w.Export(t.Context(), w.ada.ID, &raw, nil); err != nil {
 		t.Fatal(err)
 	}
 	archive, err := zip.NewReader(bytes.NewReader(raw.Bytes()), int64(raw.Len()))

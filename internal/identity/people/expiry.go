@@ -34,7 +34,7 @@ func (s *People) eraseLate(ctx context.Context, now time.Time) error {
 			errs = append(errs, s.redateDeparture(ctx, p.ID))
 		}
 		over := p.State == Leaving && now.After(r.Ends(p.Since))
-		if _, err := v.Account(p.Account); over || p.State == Erased && err == nil {
+		if over || p.hasRemains(v) {
 			errs = append(errs, s.Erase(ctx, theCluster, p.ID))
 		}
 		return nil

@@ -1,23 +1,18 @@
 package people
 
 import (
-	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
-	"sync"
-	"time"
 
 	"grange/internal/identity/audit"
+	"grange/internal/identity/userdata"
 )
 
 // GrantKind is a kind of standing grant.
-type GrantKind string
+type GrantKind = userdata.GrantKind
 
 // The kinds of standing grants.
 const (
@@ -34,67 +29,40 @@ const (
 	GrantSieveScript  GrantKind = "sieve-script"
 	GrantLoginToken   GrantKind = "login-token"
 	GrantMailToken    GrantKind = "mail-token"
+
+	GrantConfirmedAddress GrantKind = "confirmed-address"
+	GrantCalendarShare    GrantKind = "calendar-share"
+	GrantContactsShare    GrantKind = "contacts-share"
+	GrantPublicCalendar   GrantKind = "public-calendar"
+	GrantBucketPolicy     GrantKind = "bucket-policy"
+	GrantBucketACL        GrantKind = "bucket-acl"
+	GrantBucketKey        GrantKind = "bucket-key"
+	GrantBucketWebsite    GrantKind = "bucket-website"
+	GrantModerationLink   GrantKind = "moderation-link"
+	GrantListRole         GrantKind = "list-role"
 )
 
-// Grant is something that a person has issued and that gives access while she is away. The service that honours a grant
-// checks her present rights at each use, so a grant lapses with her rights, and works again if she gets them back.
-type Grant struct {
-	Kind GrantKind
-	// ID is unique among the grants of one person. Sources set anything that is unique within the kind, and Grants
-	// replaces it with a hash.
-	ID string
-	// Name may be shown to administrators. PrivateName is for the issuer and the managers of Groups only.
-	Name, PrivateName string
-	// Groups are the ids of the groups whose resources the grant opens.
-	Groups  []string
-	Created time.Time // zero: unknown
-	// Lapsed: the issuer lacks the rights for it now, so it gives nothing.
-	Lapsed bool
-	// Revoke ends the grant for good. It does not check the actor's rights.
-	Revoke func(context.Context, Actor) error
-	// Adopt makes the actor the issuer, if she could issue the grant. nil: the former issuer knows its secret.
-	Adopt func(context.Context, Actor) error
+// Grant is something that a person has issued and that gives access while she is away.
+type Grant = userdata.Grant
+
+// IssuedGrants adapts a function that needs the person's whole record.
+func IssuedGrants(list func(context.Context, *Person) ([]Grant, error)) userdata.GrantsFunc {
+	return func(ctx context.Context, o userdata.Owner) ([]Grant, error) {
+		p, err := loadPerson(o.Catalog, o.ID)
+		if err != nil {
+			return nil, err
+		}
+		return list(ctx, p)
+	}
 }
 
-// GrantSource lists the standing grants that a person has issued in one service.
-type GrantSource func(context.Context, *Person) ([]Grant, error)
-
-type grantSources struct {
-	sync.Mutex
-	byService map[string]GrantSource
-}
-
-// SetGrantSource has the grants of a service listed and revoked with all others.
-func (s *People) SetGrantSource(service string, source GrantSource) {
-	s.sources.Lock()
-	defer s.sources.Unlock()
-	s.sources.byService[service] = source
-}
-
-// Grants lists the standing grants of a person in all services, by kind and age.
-func (s *People) Grants(ctx context.Context, personID string) (all []Grant, err error) {
+// Grants lists the standing grants of a person in all services, as userdata.Kinds.Grants does.
+func (s *People) Grants(ctx context.Context, personID string) ([]Grant, error) {
 	p, err := s.Person(ctx, personID)
 	if err != nil {
 		return nil, err
 	}
-	s.sources.Lock()
-	sources := maps.Clone(s.sources.byService)
-	s.sources.Unlock()
-	for service, source := range sources {
-		found, err := source(ctx, p)
-		if err != nil {
-			return nil, fmt.Errorf("list the %s grants of %s: %w", service, p.Name, err)
-		}
-		all = append(all, found...)
-	}
-	for i := range all {
-		sum := sha256.Sum256([]byte(string(all[i].Kind) + " " + all[i].ID))
-		all[i].ID = hex.EncodeToString(sum[:8])
-	}
-	slices.SortFunc(all, func(a, b Grant) int {
-		return cmp.Or(cmp.Compare(a.Kind, b.Kind), a.Created.Compare(b.Created), cmp.Compare(a.ID, b.ID))
-	})
-	return all, nil
+	return s.AllKinds().Grants(ctx, p.AsOwner(s.o.Catalog.View()))
 }
 
 // RevokeGrants revokes the chosen grants of a person, and gives those that it revoked. One that fails does not keep the
@@ -103,10 +71,7 @@ func (s *People) RevokeGrants(
 	ctx context.Context, by Actor, personID string, chosen func(Grant) bool,
 ) (revoked []Grant, err error) {
 	all, err := s.Grants(ctx, personID)
-	if err != nil {
-		return nil, err
-	}
-	var errs []error
+	errs := []error{err}
 	for _, g := range all {
 		if !chosen(g) {
 			continue
@@ -159,6 +124,18 @@ func (s *People) credentialGrants(_ context.Context, p *Person) (all []Grant, _ 
 		all = append(all, Grant{
 			Kind: GrantPasskey, ID: key.ID, Name: key.Name, Created: key.Created, Lapsed: lapsed,
 			Revoke: func(ctx context.Context, by Actor) error { return s.DeletePasskey(ctx, by, p.ID, key.ID) },
+		})
+	}
+	return all, nil
+}
+
+// addressGrants lists the outside addresses that speak for a person. A confirmed one posts to lists and answers
+// invitations in her name.
+func (s *People) addressGrants(_ context.Context, p *Person) (all []Grant, _ error) {
+	if p.EmailVouched && p.Email != "" {
+		all = append(all, Grant{
+			Kind: GrantConfirmedAddress, ID: p.Email, Name: p.Email, Lapsed: p.State != Active,
+			Revoke: func(ctx context.Context, by Actor) error { return s.unconfirmEmail(ctx, by, p.ID) },
 		})
 	}
 	if p.Reset != nil {

@@ -116,24 +116,6 @@ func (s *People) UpdateGroup(ctx context.Context, by Actor, groupID string, u Gr
 	return g, err
 }
 
-// DeleteGroup removes a group without members. Its name is given to nobody else, and its account stays.
-func (s *People) DeleteGroup(ctx context.Context, by Actor, groupID string) error {
-	return s.change(ctx, by, func(e *edit) error {
-		g, err := e.group(groupID)
-		switch {
-		case err != nil:
-			return err
-		case g.ID == Administrators:
-			return refuse(LastAdministrator, "the group %s looks after the cluster, and stays", g.Name)
-		case g.Members > 0:
-			return refuse(GroupNotEmpty, "the group %s has %d members: take them out first", g.Name, g.Members)
-		}
-		e.write(groupSetting.Change(g.ID, nil, g.revision))
-		e.note(audit.Entry{Action: audit.GroupDeleted, Group: g.ID, Name: g.Name})
-		return nil
-	})
-}
-
 // Join makes a person a member of a group, and says whether she is one who looks after it.
 func (s *People) Join(ctx context.Context, by Actor, personID, groupID string, manager bool) error {
 	_, err := s.changePerson(ctx, by, personID, func(e *edit, p *Person) error {
@@ -199,7 +181,7 @@ func (e *edit) leave(p *Person, groupID string) error {
 	g.Members--
 	g.Managers = slices.DeleteFunc(g.Managers, func(m string) bool { return m == p.ID })
 	e.saveGroup(g)
-	e.write(catalog.SettingChange{Name: memberSetting.Prefix + groupID + "/" + p.ID})
+	e.write(memberSetting.Overwrite(groupID+"/"+p.ID, nil))
 	e.note(audit.Entry{Action: audit.GroupLeft, Person: p.ID, Name: p.Name, Group: g.ID, Detail: g.Name})
 	return nil
 }

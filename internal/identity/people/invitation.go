@@ -423,7 +423,7 @@ func (s *People) forgetInvitations(ctx context.Context, now time.Time) error {
 		if now.Sub(i.Ends) < invitationKept {
 			return nil
 		}
-		_, err := s.o.Catalog.SetSetting(ctx, invitationSetting.Change(i.key, nil, i.revision))
+		err := db.WriteSetting(ctx, s.o.Catalog, invitationSetting.Change(i.key, nil, i.revision))
 		if db.IsConflict(err) {
 			return nil
 		}

@@ -47,15 +47,13 @@ func (s *People) withIssuer(
 			return nil, err
 		}
 		if whose.Person != by.Person {
-			return c.With(catalog.SettingChange{
-				Name: name, Value: db.Encode(&keyIssuer{keyID, by.Person, whose.Group}),
-			}), nil
+			return c.With(keyIssuerSetting.Overwrite(issuerKey(keyID), &keyIssuer{keyID, by.Person, whose.Group})), nil
 		}
 	}
 	if _, err := v.Setting(name); errors.Is(err, catalog.ErrNotFound) {
 		return c, nil
 	}
-	return c.With(catalog.SettingChange{Name: name}), nil
+	return c.With(keyIssuerSetting.Overwrite(issuerKey(keyID), nil)), nil
 }
 
 // keyHasLapsed is for catalog.Client.SetKeyCheck.

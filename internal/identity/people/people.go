@@ -11,6 +11,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
 	"grange/internal/identity/password"
+	"grange/internal/identity/userdata"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
 	"grange/internal/lib/lru"
@@ -43,7 +44,7 @@ type People struct {
 	changing  chan struct{} // has one place: changes of one node would only get into each other's way
 	ended     atomic.Pointer[func(personID string)]
 	tokens    atomic.Pointer[TokenVerifier]
-	sources   grantSources
+	kinds     atomic.Pointer[userdata.Kinds]
 	outage    *outageLogins
 	auditLog  *audit.Log
 
@@ -58,9 +59,6 @@ func New(o Options) *People {
 	s.keyUses.MaxCost = maxKeyUses
 	s.oldDirectoryBinds = make(chan struct{}, maxOldDirectoryBinds)
 	s.outage = newOutageLogins(o.Now())
-	s.sources.byService = map[string]GrantSource{
-		"login": s.credentialGrants, "access key": s.accessKeyGrants, "invitation": s.invitationGrants,
-	}
 	o.Catalog.SetKeyCheck(keyHasLapsed)
 	return s
 }

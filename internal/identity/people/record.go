@@ -29,6 +29,8 @@ var (
 // changedSetting is written with every change, so that its revision tells whether there was one.
 const changedSetting = catalog.PeopleSettings + "changed"
 
+var changeMarker = db.RawSetting(changedSetting)
+
 // load reads a setting and its revision. A missing one is this package's ErrNotFound.
 func load[T any](v catalog.View, setting db.Setting[T], key string) (*T, uint64, error) {
 	row, err := setting.GetRow(v, key)
@@ -213,7 +215,7 @@ func (s *People) change(ctx context.Context, by Actor, f func(*edit) error) erro
 		if err := f(e); err != nil {
 			return err
 		}
-		e.write(catalog.SettingChange{Name: changedSetting, Value: []byte("1")})
+		e.write(changeMarker.Overwrite("", new([]byte("1"))))
 		for _, name := range slices.Sorted(maps.Keys(e.settings)) {
 			e.batch.Set(e.settings[name])
 		}

@@ -164,6 +164,8 @@ type Person struct {
 	Profile *Profile `json:"profile,omitempty"`
 	// PendingSetup is what she has yet to get as a new member. Imported people have none. Needs format 5.
 	PendingSetup []SetupStep `json:"pending_setup,omitempty"`
+	// Purged says that every kind of data of an Erased person is gone. Needs format 6.
+	Purged bool `json:"purged,omitempty"`
 	// DeviceKey makes the marks by which browsers are known where she has logged in before.
 	DeviceKey []byte `json:"device_key"`
 

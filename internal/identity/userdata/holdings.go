@@ -16,6 +16,7 @@ const (
 	ManagerRole HoldingType = "manager" // of a group that has no other
 	Office      HoldingType = "office"  // of the association, with no other holder
 	Folder      HoldingType = "folder"
+	Bucket      HoldingType = "bucket"      // that others use by S3
 	GroupShare  HoldingType = "group-share" // that she has issued in a group's folder
 	LockedFiles HoldingType = "locked-files"
 	Site        HoldingType = "site"
@@ -47,6 +48,10 @@ type Holding struct {
 	// rights, and may be repeated after a failure. nil: it cannot be handed over.
 	HandOver func(ctx context.Context, by audit.Actor, to Owner) error
 }
+
+// MayBePrivate reports a whole bucket of a person, of which others may have seen only a part. It is handed over only
+// when it is chosen by itself.
+func (h Holding) MayBePrivate() bool { return h.Type == Bucket || h.Type == LockedFiles }
 
 // HoldingsDuty is a HoldingsFunc or NotApplicable.
 type HoldingsDuty interface{ answersHoldings() }

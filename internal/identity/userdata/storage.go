@@ -58,6 +58,17 @@ type Buckets struct {
 	// Verify reads a restored bucket through its service, and calls failed for each damaged record. What needs a person's
 	// key counts as sealed. nil: the drill reads each object to its end.
 	Verify func(ctx context.Context, from *store.Store, b *catalog.Bucket, failed func(error)) (Counts, error)
+	// IsUnused reports whether the items of a bucket without objects come merely from a first administrator who has logged
+	// in and looked around, so that a full restore may replace them. nil: any item is somebody's data.
+	IsUnused func(ctx context.Context, from *store.Store, b *catalog.Bucket) (bool, error)
+}
+
+// AlwaysUnused is a Buckets.IsUnused.
+func AlwaysUnused(context.Context, *store.Store, *catalog.Bucket) (bool, error) { return true, nil }
+
+// Bookkeeping declares a bucket whose items are by-products, such as sessions and counters.
+func Bookkeeping(bucket BucketPattern) *Buckets {
+	return &Buckets{Pattern: bucket, IsUnused: AlwaysUnused}
 }
 
 // Counts are the records that Buckets.Verify has read.

@@ -70,7 +70,7 @@ func refusalOf(err error) *dsn.Status {
 
 // useToken takes a reply to a confirmation request or to a moderation notice. The token is the proof, whoever sends it.
 func (l *openList) useToken(ctx context.Context, in *mta.ListMessage, token string) error {
-	moderator, err := l.moderatorOf(token)
+	moderator, err := l.moderatorOf(ctx, token)
 	if err != nil {
 		return err
 	}

@@ -67,6 +67,8 @@ type HeldMessage struct {
 	Answerable bool `json:"answerable,omitempty"`
 	// Approved says that a moderator has decided, and the message is about to be sent.
 	Approved bool `json:"approved,omitempty"`
+	// LinksRevoked are the ids of the moderators whose links to it no longer work. It needs format 6.
+	LinksRevoked []string `json:"links_revoked,omitempty"`
 	// Object names the stored content.
 	Object string `json:"object"`
 }
@@ -182,11 +184,14 @@ func (l *openList) announceHeld(ctx context.Context, h *HeldMessage, content *me
 
 // moderatorOf returns the address to which a moderation token was sent; "": the token is wrong, or its holder does not
 // moderate any more.
-func (l *openList) moderatorOf(token string) (moderator string, err error) {
-	holders := slices.Concat(l.Moderators, l.Owners, []Holder{administrators})
-	err = eachHolder(l.view, holders, func(_ string, addresses []string) {
+func (l *openList) moderatorOf(ctx context.Context, token string) (moderator string, err error) {
+	held, err := findOrZero(ctx, heldTable, l.items, tokenKey(token))
+	if err != nil {
+		return "", err
+	}
+	err = eachHolder(l.view, l.tokenHolders(), func(personID string, addresses []string) {
 		for _, address := range addresses {
-			if l.tokenHolds(token, "moderate", address) {
+			if l.tokenHolds(token, "moderate", address) && !slices.Contains(held.LinksRevoked, personID) {
 				moderator = address
 			}
 		}
@@ -201,7 +206,7 @@ func (s *Service) ModerationTarget(ctx context.Context, token string) (list, id 
 	if err != nil {
 		return "", "", err
 	}
-	if moderator, err := l.moderatorOf(token); moderator == "" {
+	if moderator, err := l.moderatorOf(ctx, token); moderator == "" {
 		return "", "", cmp.Or(err, ErrBadToken)
 	}
 	return l.Address, tokenKey(token), nil
@@ -215,7 +220,7 @@ func (s *Service) openHeld(ctx context.Context, c *Caller, list, id string) (*op
 		if err != nil {
 			return nil, nil, err
 		}
-		moderator, err := l.moderatorOf(c.Token)
+		moderator, err := l.moderatorOf(ctx, c.Token)
 		if moderator == "" {
 			return nil, nil, cmp.Or(err, ErrBadToken)
 		}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/identity/people"
 	"grange/internal/lib/panics"
 	"grange/internal/store"
 	"grange/internal/store/db"
@@ -21,7 +20,7 @@ const (
 )
 
 // Maintain sends the digests that are due and the approved messages that a failure left behind. It deletes what has
-// expired, the subscriptions of erased people, and the data of deleted lists. Several nodes may run it at once.
+// expired, and the data of deleted lists. Several nodes may run it at once.
 func (s *Service) Maintain(ctx context.Context) error {
 	all, err := listSettings.List(s.o.Catalog.View())
 	if len(all) == 0 {
@@ -57,16 +56,9 @@ func (l *openList) maintain(ctx context.Context) error {
 	if !l.Deleted.IsZero() {
 		return l.purge(ctx)
 	}
-	isErased := func(_ string, s *Subscriber) bool {
-		if s.Person == "" {
-			return false
-		}
-		p, err := people.Snapshot{View: l.view}.Person(s.Person)
-		return err == nil && p.State == people.Erased
-	}
 	return errors.Join(
 		l.maintainHeld(ctx), l.sendDigests(ctx), l.deleteOrphans(ctx),
-		subscriberTable.DeleteWhere(ctx, l.items, isErased), requestTable.DeleteExpired(ctx, l.items, l.now()),
+		requestTable.DeleteExpired(ctx, l.items, l.now()),
 		postTable.DeleteExpired(ctx, l.items, l.now()), sentIDTable.DeleteExpired(ctx, l.items, l.now()),
 	)
 }

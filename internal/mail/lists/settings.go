@@ -16,6 +16,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
+	"grange/internal/lib/format"
 	"grange/internal/lib/phrase"
 	"grange/internal/mail/mta"
 	"grange/internal/store/db"
@@ -151,6 +152,8 @@ type storedList struct {
 	List
 	// Secret is the HMAC key of subscriber keys and tokens.
 	Secret []byte `json:"secret"`
+	// Issuers has the id of the person who gave a role, by the role and its holder. It needs format 6.
+	Issuers map[string]string `json:"issuers,omitempty"`
 	// Deleted is when the list was deleted. The record stays until its data is gone.
 	Deleted time.Time `json:"deleted,omitzero"`
 }
@@ -297,6 +300,11 @@ func (s *Service) Update(ctx context.Context, c Caller, address string, change f
 		}
 		if l.AdminSettings != before.AdminSettings && !a.Administer {
 			return ErrDenied
+		}
+		if c.operator { // which includes a hand-over
+			l.noteIssuer("", &before)
+		} else if s.o.People.HasFormat(format.Six) {
+			l.noteIssuer(c.actor.Person, &before)
 		}
 		updated = &l.List
 		if changed := changedFields(&before, &l.Settings); changed != "" {

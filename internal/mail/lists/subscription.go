@@ -326,7 +326,7 @@ func (s *Service) RequestArchiveLink(ctx context.Context, c Caller, list, addres
 	if len(found) == 0 || l.Archive == ArchiveOff {
 		return err
 	}
-	token := l.token("archive", found[0].Key, l.now().Format(time.DateOnly))
+	token := l.token("archive", found[0].Key, l.archiveFacts(found[0], l.now())...)
 	return mta.UserError(l.notify(ctx, found[0].Address, notice{
 		once: randomID(keyLength), subject: phrase.New("list.archive-subject", l.Address),
 		body: []string{l.say(phrase.New("list.archive-link", l.Address)), l.pageURL("/archive?token=" + token)},
@@ -335,11 +335,17 @@ func (s *Service) RequestArchiveLink(ctx context.Context, c Caller, list, addres
 
 // archiveTokenHolds tells whether a token is recent, and its subscriber still on the list.
 func (l *openList) archiveTokenHolds(ctx context.Context, token string) (bool, error) {
+	if tokenKey(token) == "" {
+		return false, nil
+	}
+	all, err := l.roster(ctx)
+	who := all.byKey(tokenKey(token))
+	if who == nil {
+		return false, err
+	}
 	for age := range archiveLinkDays {
-		if l.tokenHolds(token, "archive", l.now().AddDate(0, 0, -age).Format(time.DateOnly)) {
-			all, err := l.roster(ctx)
-			who := all.byKey(tokenKey(token))
-			return who != nil && who.admitted(), err
+		if l.tokenHolds(token, "archive", l.archiveFacts(who, l.now().AddDate(0, 0, -age))...) {
+			return who.admitted(), nil
 		}
 	}
 	return false, nil

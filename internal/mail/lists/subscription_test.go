@@ -144,9 +144,9 @@ func TestAListFollowsItsGroup(t *testing.T) {
 	w.fails(errOf(w.Lists.Subscribers(ctx, asAda, garden)), lists.ErrDenied)
 
 	w.Must(errOf(w.People.SetState(ctx, admin, bob.ID, people.Leaving)))
-	w.Must(w.People.Erase(ctx, admin, bob.ID))
 	w.has(w.rows(list), bob.ID)
-	w.Must(w.Lists.Maintain(ctx))
+	w.People.SetKinds(w.Lists.Kinds())
+	w.Must(w.People.Erase(ctx, admin, bob.ID))
 	w.has(w.rows(list), "!"+bob.ID, ada.ID)
 
 	w.Must(w.Lists.Delete(ctx, operator, garden))

@@ -25,9 +25,6 @@ const restoreBatch = 100
 // placeholderName begins the name of a restored folder whose real name only its owner can decrypt.
 const placeholderName = "Folder "
 
-// IsBucket reports whether a bucket's name is that of a mailbox.
-func IsBucket(name string) bool { return strings.HasPrefix(name, bucketPrefix) }
-
 // Backup is a mailbox in a store into which a backup was restored. It is read without any private key.
 type Backup struct {
 	source *handle

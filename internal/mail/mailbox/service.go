@@ -339,6 +339,6 @@ func (m *Mailbox) Settings(ctx context.Context) (db.Partition, error) {
 
 func (h *handle) settings() db.Partition {
 	p := h.items()
-	p.Key = "settings"
+	p.Key = SettingsPartition
 	return p
 }

@@ -96,7 +96,7 @@ func (x *index) messages() []*Entry {
 	return slices.CompactFunc(all, func(a, b *Entry) bool { return a.Message == b.Message })
 }
 
-var manifestRows = db.Table[textManifest]{}
+var manifestRows = db.Table[textManifest]{Prefix: manifestKey} // one row
 
 // manifestEdit is a manifest as it was read, with the changes since.
 type manifestEdit struct {
@@ -112,7 +112,7 @@ func (h *handle) readManifest(ctx context.Context, from *store.Store) (*manifest
 	p := h.items()
 	p.Store = from
 	p.Key = textPartition
-	row, err := manifestRows.GetRow(ctx, p, manifestKey)
+	row, err := manifestRows.GetRow(ctx, p, "")
 	if errors.Is(err, db.ErrNotFound) {
 		return &manifestEdit{partition: p}, nil
 	}
@@ -144,7 +144,7 @@ func (m *manifestEdit) save(ctx context.Context, writes ...chunkWrite) error {
 		for _, w := range writes {
 			rows.Put(w.key, w.data)
 		}
-		manifestRows.Put(rows, manifestKey, &m.textManifest)
+		manifestRows.Put(rows, "", &m.textManifest)
 		rows.AfterCommit(func(committed uint64) { revision = committed })
 		return nil
 	})

@@ -142,7 +142,6 @@ func New(o Options) *MTA {
 		Store: o.Store, Bucket: Bucket, Node: o.Node, Now: o.Now, Preferred: m.isExit, Gate: m.gate, Work: m.attempt,
 		Failed: func(err error) { m.warn(context.Background(), "queue", err) },
 	})
-	o.People.SetGrantSource("mail", m.forwardGrants)
 	return m
 }
 

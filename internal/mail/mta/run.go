@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"grange/internal/identity/people"
 	"grange/internal/lib/cadence"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/timestamp"
@@ -110,23 +109,11 @@ func (m *MTA) chores(ctx context.Context) error {
 		_, failure := m.Check(ctx, "")
 		err = errors.Join(err, failure)
 	}
-	return errors.Join(err, m.expire(ctx), m.queue.Tidy(ctx), m.expireServers(ctx), m.removeOrphans(ctx),
+	return errors.Join(err, m.expire(ctx), m.queue.Tidy(ctx), m.expireServers(ctx),
 		deleteRows(ctx, m, policyPartition, func(_ string, c *mtasts.Cached) bool { return c.Expired(now) }),
 		deleteRows(ctx, m, usagePartition, func(_ string, u *usage) bool {
 			return !slices.ContainsFunc(u.Periods, func(p period) bool { return now.Sub(p.Start) < 7*day })
 		}), m.sendTLSReports(ctx), m.sendDMARCReports(ctx))
-}
-
-// removeOrphans removes the addresses of people who were erased, with their notes and where they forwarded to.
-func (m *MTA) removeOrphans(ctx context.Context) error {
-	v := m.o.Catalog.View()
-	all, err := addressesIn(v, "")
-	for _, a := range all {
-		if p, _ := (people.Snapshot{View: v}).Person(a.Owner.Person); p != nil && p.State == people.Erased {
-			err = errors.Join(err, m.RemoveAddress(ctx, itself, a.Address))
-		}
-	}
-	return err
 }
 
 // Problems are those that the last check has found. Only the node that does the chores has any.

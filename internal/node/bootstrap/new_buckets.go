@@ -7,6 +7,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/id"
 	"grange/internal/store/access"
+	"grange/internal/store/db"
 )
 
 // BucketDefaults is one node's say in whether new buckets are open or closed.
@@ -30,11 +31,11 @@ func (d BucketDefaults) Publish(ctx context.Context) error {
 	if err != nil || told == said {
 		return err
 	}
-	change := catalog.SettingChange{Name: name}
+	var value *[]byte
 	if said != "" {
-		change.Value = []byte(said)
+		value = new([]byte(said))
 	}
-	if _, err := d.Catalog.SetSetting(ctx, change); err != nil || said != access.OpenBuckets {
+	if err := db.RawSetting(name).Set(ctx, d.Catalog, "", value); err != nil || said != access.OpenBuckets {
 		return err
 	}
 	nodes, err := v.Nodes()

@@ -193,8 +193,7 @@ func (c *Service) storeChange(ctx context.Context, ch admin.ConfigChange) error 
 	if err := own.CheckClusterValues(values); err != nil {
 		return invalidRequest("%s", oneLine(err))
 	}
-	_, err = c.o.Catalog.SetSetting(ctx, configSetting.Change("", &configRecord{Values: values}, revision))
-	return err
+	return db.WriteSetting(ctx, c.o.Catalog, configSetting.Change("", &configRecord{Values: values}, revision))
 }
 
 func changedValues(before map[string]string, ch admin.ConfigChange) (map[string]string, error) {

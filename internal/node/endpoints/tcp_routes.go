@@ -10,6 +10,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/id"
 	"grange/internal/netx/route"
+	"grange/internal/store/db"
 	"grange/internal/web/upstream"
 )
 
@@ -94,9 +95,7 @@ func (t *RouteTable) Confirm(ctx context.Context) error {
 
 // Claim implements upstream.Catalog.
 func (t *RouteTable) Claim(ctx context.Context, name string, p route.Primary, revision uint64) error {
-	_, err := t.Catalog.SetSetting(ctx, catalog.SettingChange{
-		Name: route.PrimarySettings + name, Value: p.Encode(), Expected: &revision,
-	})
+	_, err := db.RawSetting(route.PrimarySettings).Swap(ctx, t.Catalog, name, new(p.Encode()), revision)
 	if err != nil {
 		return err
 	}

@@ -9,13 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"grange/internal/calendar"
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/item"
 	"grange/internal/files"
 	"grange/internal/identity/people"
 	"grange/internal/lib/id"
-	"grange/internal/mail/mailbox"
 	"grange/internal/store"
 	"grange/internal/store/db"
 )
@@ -25,10 +23,6 @@ var restoreMark = db.RawSetting(store.RestoreSetting)
 
 // preparingMark is the value of store.RestoreSetting while the set-up of a new store is removed.
 const preparingMark = `"preparing"`
-
-// bookkeepingBuckets are the cluster's own buckets that get items merely because an administrator logs in and looks
-// around: sessions, the audit log, counters and subscriptions.
-var bookkeepingBuckets = []string{"_people", "_logins", "_mta", "_junk", "_push", "_app-logins"}
 
 // unusedSetup is what a new store has after "grange setup", and what a restore of everything replaces.
 type unusedSetup struct {
@@ -143,12 +137,12 @@ func (r *restore) isUnused(ctx context.Context, b *catalog.Bucket, hasAdministra
 		return true, nil
 	case !hasAdministrator:
 		return false, nil
-	case calendar.IsBucket(b.Name):
-		collections, err := calendar.OpenBackup(ctx, r.o.Store, b)
-		return err == nil && collections.IsEmpty(), err
-	default: // messages are objects, so the items of this mailbox are its empty folders
-		return mailbox.IsBucket(b.Name) || files.IsSyncBucket(b.Name) || slices.Contains(bookkeepingBuckets, b.Name), nil
 	}
+	k := r.o.Kinds.OfBucket(b.Name)
+	if k == nil || k.Buckets.IsUnused == nil {
+		return false, nil
+	}
+	return k.Buckets.IsUnused(ctx, r.o.Store, b)
 }
 
 // checkAccountNames refuses a store in which an account that stays has the name of another one in the backup.

@@ -6,18 +6,16 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
-	"grange/internal/calendar"
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/item"
 	"grange/internal/cluster/index/object"
+	"grange/internal/files"
 	"grange/internal/identity/people"
+	"grange/internal/identity/userdata"
 	"grange/internal/lib/id"
-	"grange/internal/mail/mailbox"
 	"grange/internal/ops/backup/repo"
 	"grange/internal/store"
-	"grange/internal/store/kms"
 )
 
 // maxDrillFailures is how many failures a DrillReport describes.
@@ -30,6 +28,9 @@ type DrillReport struct {
 	// Failed counts all that does not open, and Failures describes the first of it.
 	Failed   int64    `json:"failed"`
 	Failures []string `json:"failures,omitempty"`
+	// Kinds counts the records of each kind of data. Undeclared names the first that belong to none.
+	Kinds      map[string]int64 `json:"kinds,omitempty"`
+	Undeclared []string         `json:"undeclared,omitempty"`
 }
 
 // ServiceDrill counts the records of one service in a restore drill.
@@ -103,6 +104,10 @@ func (d *drill) run(ctx context.Context) error {
 	for _, name := range d.out.LostNames {
 		d.report.Failures = append(d.report.Failures, "missing at the target: "+name)
 	}
+	d.report.Kinds = map[string]int64{}
+	if err := d.readSettings(); err != nil {
+		d.fail("settings", err)
+	}
 	if err := d.readAccessKeys(); err != nil {
 		d.fail("access keys", err)
 	}
@@ -115,9 +120,9 @@ func (d *drill) run(ctx context.Context) error {
 	}
 	d.tell("reading the restored data", int64(len(buckets)), "buckets")
 	for _, b := range buckets {
-		service := serviceOf(b.Name)
-		if err := d.readBucket(ctx, b, service); err != nil {
-			d.fail(service, fmt.Errorf("bucket %s: %w", b.Name, err))
+		declared := d.describeBucket(b)
+		if err := d.readBucket(ctx, b, declared); err != nil {
+			d.fail(declared.Service, fmt.Errorf("bucket %s: %w", b.Name, err))
 		}
 		d.advance(1, 0)
 		if ctx.Err() != nil {
@@ -125,22 +130,6 @@ func (d *drill) run(ctx context.Context) error {
 		}
 	}
 	return ctx.Err()
-}
-
-// serviceOf names the service whose data a bucket holds.
-func serviceOf(bucket string) string {
-	switch {
-	case mailbox.IsBucket(bucket):
-		return "mail"
-	case calendar.IsBucket(bucket):
-		return "calendars and contacts"
-	case store.IsServiceBucket(bucket):
-		return "other services"
-	case strings.HasPrefix(bucket, catalog.SystemBucket):
-		return "records: " + strings.TrimPrefix(bucket, catalog.SystemBucket)
-	default:
-		return "files, sites, S3 and K2V"
-	}
 }
 
 func (d *drill) readAccessKeys() error {
@@ -180,43 +169,26 @@ func (d *drill) readPeople(ctx context.Context) error {
 	return nil
 }
 
-// serviceBackup is a mailbox.Backup or a calendar.Backup.
-type serviceBackup interface {
-	Verify(ctx context.Context, failed func(error)) (opened, sealed int64, err error)
-}
-
-func (d *drill) readBucket(ctx context.Context, b *catalog.Bucket, service string) error {
+func (d *drill) readBucket(ctx context.Context, b *catalog.Bucket, declared userdata.Buckets) error {
+	service := declared.Service
 	items, err := d.readItems(ctx, b, service)
 	if err != nil {
 		return err
 	}
-	var data serviceBackup
-	switch {
-	case mailbox.IsBucket(b.Name):
-		data, err = mailbox.OpenBackup(ctx, d.o.Store, b)
-	case calendar.IsBucket(b.Name):
-		data, err = calendar.OpenBackup(ctx, d.o.Store, b)
-	default:
+	if declared.Verify == nil {
 		d.service(service).Opened += items.Opened
 		d.service(service).Sealed += items.Sealed
 		return d.readVersions(ctx, b, service)
 	}
-	if err != nil {
-		return err
-	}
-	opened, sealed, err := data.Verify(ctx, func(err error) { d.fail(service, fmt.Errorf("bucket %s: %w", b.Name, err)) })
-	d.service(service).Opened += opened
-	d.service(service).Sealed += sealed
-	if err == nil && sealed > 0 && !d.keyHolders[b.Account] {
+	counts, err := declared.Verify(ctx, d.o.Store, b, func(err error) {
+		d.fail(service, fmt.Errorf("bucket %s: %w", b.Name, err))
+	})
+	d.service(service).Opened += counts.Opened
+	d.service(service).Sealed += counts.Sealed
+	if err == nil && counts.Sealed > 0 && !d.keyHolders[b.Account] {
 		return errors.New("it is sealed to a person whose key pair is not in the backup")
 	}
 	return err
-}
-
-// needsOtherKey reports an error that only says that the operator may not have the key.
-func needsOtherKey(err error) bool {
-	return errors.Is(err, store.ErrKeyNeeded) || errors.Is(err, kms.ErrDisabled) || errors.Is(err, kms.ErrDestroyed) ||
-		errors.Is(err, kms.ErrNotAllowed)
 }
 
 // count adds the outcome of reading one object or item to counts.
@@ -224,7 +196,7 @@ func (d *drill) count(counts *ServiceDrill, service, what string, err error) {
 	switch {
 	case err == nil:
 		counts.Opened++
-	case needsOtherKey(err):
+	case files.NeedsOtherKey(err):
 		counts.Sealed++
 	default:
 		d.fail(service, fmt.Errorf("%s: %w", what, err))
@@ -245,7 +217,10 @@ func (d *drill) readItems(ctx context.Context, b *catalog.Bucket, service string
 		}
 		for _, i := range page.Items {
 			if slices.ContainsFunc(i.Values, func(v item.Value) bool { return !v.Deleted }) {
-				_, err := d.o.Store.Item(ctx, b, i.Partition, i.Key, reader)
+				row, err := d.o.Store.Item(ctx, b, i.Partition, i.Key, reader)
+				if err == nil {
+					err = d.checkRow(b, i.Partition, row)
+				}
 				d.count(&counts, service, b.Name, err)
 			}
 			q.Partition, q.Key = i.Partition, i.Key

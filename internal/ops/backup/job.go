@@ -6,10 +6,9 @@ import (
 	"log/slog"
 	"time"
 
-	"grange/internal/calendar"
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/userdata"
 	"grange/internal/lib/kv"
-	"grange/internal/mail/mailbox"
 	"grange/internal/ops/backup/repo"
 	"grange/internal/ops/backup/target"
 	"grange/internal/store"
@@ -28,9 +27,8 @@ type Options struct {
 	// disk is short of space; nil: never.
 	Scratch     func() (db kv.Store, remove func() error, err error)
 	ScratchFull func() bool
-	// Mailboxes and Calendars are those of Store. Only a restore of one person or group needs them.
-	Mailboxes *mailbox.Service
-	Calendars *calendar.Service
+	// Kinds are those of the services on Store. A drill and a restore need them.
+	Kinds userdata.Kinds
 	// Holder is this machine and process.
 	Holder repo.Holder
 	// Program is the version of this program.

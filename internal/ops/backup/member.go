@@ -9,21 +9,11 @@ import (
 	"slices"
 	"strings"
 
-	"grange/internal/calendar"
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
-	"grange/internal/lib/format"
-	"grange/internal/lib/id"
-	"grange/internal/mail/mailbox"
+	"grange/internal/identity/userdata"
 	"grange/internal/store"
-)
-
-// The parts of a person's or a group's data, for RestoreOptions.Only.
-const (
-	partMail      = "mail"
-	partCalendars = "calendars"
-	partFiles     = "files"
 )
 
 // validInto can be a folder's name, and the end of a bucket's.
@@ -38,36 +28,31 @@ type RestoredMember struct {
 	Polls       int64  `json:"polls,omitempty"`
 	Files       int64  `json:"files"`
 	FilesBucket string `json:"files_bucket,omitempty"`
+	// Settings counts mail filters, signatures and the like.
+	Settings int64 `json:"settings,omitempty"`
 }
 
 // memberRestore copies what one person or group had from a scratch store into the living one.
 type memberRestore struct {
-	*restore          // of the living store
-	scratch  *restore // has the member's buckets of the backup
-	owner    mailbox.Owner
-	name     string
-	account  id.Account
-	result   *RestoredMember
-}
-
-// partOf is the part of a member's data that a bucket holds; empty: none.
-func partOf(bucket string) string {
-	switch {
-	case mailbox.IsBucket(bucket):
-		return partMail
-	case calendar.IsBucket(bucket):
-		return partCalendars
-	case strings.HasPrefix(bucket, catalog.SystemBucket):
-		return ""
-	default:
-		return partFiles
-	}
+	*restore           // of the living store
+	scratch   *restore // has the member's buckets of the backup
+	owner     userdata.Owner
+	restorers []userdata.Restorer // of the chosen parts
 }
 
 // member restores one person or group beside the living data. It only adds, and may be repeated.
 func (r *restore) member(ctx context.Context, o RestoreOptions) error {
 	into := cmp.Or(o.Into, "restored-"+r.out.From.Time().Format("20060102-150405"))
-	parts := []string{partMail, partCalendars, partFiles}
+	m := &memberRestore{restore: r}
+	var parts []string
+	for _, restorer := range r.o.Kinds.Restorers() {
+		if !slices.Contains(parts, restorer.Part) {
+			parts = append(parts, restorer.Part)
+		}
+		if len(o.Only) == 0 || slices.Contains(o.Only, restorer.Part) {
+			m.restorers = append(m.restorers, restorer)
+		}
+	}
 	switch {
 	case o.Bucket+o.As+o.Account != "" || o.Person != "" && o.Group != "":
 		return fmt.Errorf("%w: name one person, one group or one bucket", catalog.ErrInvalid)
@@ -75,28 +60,42 @@ func (r *restore) member(ctx context.Context, o RestoreOptions) error {
 		return fmt.Errorf("%w: --into takes up to 30 lower-case letters, digits and hyphens", catalog.ErrInvalid)
 	case slices.ContainsFunc(o.Only, func(part string) bool { return !slices.Contains(parts, part) }):
 		return fmt.Errorf("%w: --only takes %s", catalog.ErrInvalid, strings.Join(parts, ", "))
-	case len(o.Only) > 0:
-		parts = o.Only
 	}
-	m := &memberRestore{restore: r, result: &RestoredMember{Into: into}}
 	if err := m.findOwner(ctx, o); err != nil {
 		return err
 	}
-	r.out.Member = m.result
+	added := &userdata.Restoration{
+		Owner: m.owner, Into: into, IsLost: gone, Unreadable: m.unreadable,
+		Begin:   func(doing string, files int64) { m.tell(doing, files, "files") },
+		Advance: func(bytes int64) { m.advance(1, bytes) },
+	}
 	err := r.withScratch(ctx, r.out.From, r.root, func(scratch *restore) error {
 		m.scratch = scratch
-		if err := m.fillScratch(ctx, parts); err != nil {
+		added.Backup = scratch.o.Store
+		if err := m.fillScratch(ctx); err != nil {
 			return err
 		}
-		return m.copyAll(ctx)
+		return m.copyAll(ctx, added)
 	})
-	if m.result.Messages+m.result.Collections+m.result.Polls+m.result.Files == 0 {
+	m.report(added)
+	if added.Messages+added.Collections+added.Polls+added.Files+added.Settings == 0 {
 		return err
 	}
-	return errors.Join(err, r.peopleIn().AuditLog().Record(context.WithoutCancel(ctx), people.Actor{}, audit.Entry{
-		Action: audit.BackupRestored, Person: m.owner.Person, Group: m.owner.Group, Name: m.name,
-		Detail: fmt.Sprintf("%s, %s", r.out.From, into),
-	}))
+	entry := audit.Entry{Action: audit.BackupRestored, Name: m.owner.Name, Detail: fmt.Sprintf("%s, %s", r.out.From, into)}
+	entry.Person, entry.Group = m.owner.IDs()
+	return errors.Join(err, r.peopleIn().AuditLog().Record(context.WithoutCancel(ctx), people.Actor{}, entry))
+}
+
+func (m *memberRestore) report(added *userdata.Restoration) {
+	m.out.Member = &RestoredMember{
+		Into: added.Into, Messages: added.Messages, Collections: added.Collections, Polls: added.Polls, Files: added.Files,
+		FilesBucket: added.FilesBucket, Settings: added.Settings,
+	}
+	m.out.Bytes += added.Bytes
+	m.out.Notes = append(m.out.Notes, added.Notes...)
+	for _, omitted := range m.o.Kinds.NotRestored() {
+		m.out.LeftOut = append(m.out.LeftOut, omitted.String())
+	}
 }
 
 // findOwner looks the member up in the living store. Her account's id finds her data in the backup, so a new name does
@@ -107,7 +106,7 @@ func (m *memberRestore) findOwner(ctx context.Context, o RestoreOptions) error {
 		if err != nil {
 			return fmt.Errorf("find the group %q: %w", o.Group, err)
 		}
-		m.owner, m.name, m.account = mailbox.Owner{Group: g.ID}, g.Name, g.Account
+		m.owner = g.AsOwner(m.o.Catalog.View())
 		return nil
 	}
 	p, err := m.peopleIn().PersonByName(ctx, o.Person)
@@ -117,18 +116,18 @@ func (m *memberRestore) findOwner(ctx context.Context, o RestoreOptions) error {
 	if p.State == people.Leaving || p.State == people.Erased {
 		return fmt.Errorf("%w: %s has left, and gets no new data", catalog.ErrInvalid, p.Name)
 	}
-	m.owner, m.name, m.account = mailbox.Owner{Person: p.ID}, p.Name, p.Account
+	m.owner = p.AsOwner(m.o.Catalog.View())
 	return nil
 }
 
 // fillScratch restores the member's account, the KMS keys and her buckets into the scratch store.
-func (m *memberRestore) fillScratch(ctx context.Context, parts []string) error {
+func (m *memberRestore) fillScratch(ctx context.Context) error {
 	found := false
 	err := m.scratch.each(ctx, func(rec *catalog.Record) error {
 		switch {
-		case rec.Account != nil && rec.Account.ID == m.account:
+		case rec.Account != nil && rec.Account.ID == m.owner.Account:
 			found = true
-			return m.scratch.o.Catalog.ImportAccount(ctx, catalog.Account{ID: m.account, Name: rec.Account.Name})
+			return m.scratch.o.Catalog.ImportAccount(ctx, catalog.Account{ID: m.owner.Account, Name: rec.Account.Name})
 		case rec.Setting != nil && strings.HasPrefix(rec.Setting.Name, catalog.KeySettings):
 			return m.scratch.setting(ctx, rec.Setting)
 		default:
@@ -139,10 +138,11 @@ func (m *memberRestore) fillScratch(ctx context.Context, parts []string) error {
 		return err
 	}
 	if !found {
-		return fmt.Errorf("%w: the backup %s has nothing of %s", ErrNoBackup, m.out.From, m.name)
+		return fmt.Errorf("%w: the backup %s has nothing of %s", ErrNoBackup, m.out.From, m.owner.Name)
 	}
 	err = m.scratch.buckets(ctx, func(b *catalog.Bucket) (string, bool) {
-		return b.Name, b.Account == m.account && slices.Contains(parts, partOf(b.Name))
+		reads := func(r userdata.Restorer) bool { return r.From.Matches(b.Name) }
+		return b.Name, b.Account == m.owner.Account && slices.ContainsFunc(m.restorers, reads)
 	})
 	m.out.Lost, m.out.LostNames = m.scratch.out.Lost, m.scratch.out.LostNames
 	return err
@@ -156,72 +156,34 @@ func (m *memberRestore) unreadable(err error) {
 	}
 }
 
-func (m *memberRestore) copyAll(ctx context.Context) error {
+func (m *memberRestore) copyAll(ctx context.Context, added *userdata.Restoration) error {
 	buckets, err := allBuckets(ctx, m.scratch.o.Catalog)
 	if err != nil {
 		return err
 	}
-	var files []*catalog.Bucket
-	for _, b := range buckets {
-		part := partOf(b.Name)
-		m.tell("copying "+part, 0, "")
-		switch part {
-		case partMail:
-			err = m.copyMail(ctx, b)
-		case partCalendars:
-			err = m.copyCalendars(ctx, b)
-		default:
-			files = append(files, b)
+	for _, r := range m.restorers {
+		from := slices.DeleteFunc(slices.Clone(buckets), func(b *catalog.Bucket) bool { return !r.From.Matches(b.Name) })
+		if len(from) == 0 {
+			continue
 		}
-		if err != nil {
-			return m.explain(part, err)
+		m.tell("copying "+r.Part, 0, "")
+		if err := r.Run(ctx, added, from); err != nil {
+			return m.explain(r.Part, err)
 		}
 	}
-	return m.explain(partFiles, m.copyFiles(ctx, files))
+	return nil
 }
 
 // explain adds what to do to the errors that an operator can do something about.
 func (m *memberRestore) explain(part string, err error) error {
 	switch {
-	case err == nil:
-		return nil
-	case errors.Is(err, mailbox.ErrQuota), errors.Is(err, store.ErrQuota):
+	case errors.Is(err, store.ErrQuota):
 		return fmt.Errorf("%w: the quota of %s has no room for the restored %s: raise it, and run the command again",
-			catalog.ErrInvalid, m.name, part)
-	case errors.Is(err, mailbox.ErrExists), errors.Is(err, catalog.ErrExists):
+			catalog.ErrInvalid, m.owner.Name, part)
+	case errors.Is(err, catalog.ErrExists):
 		return fmt.Errorf("%w: the name for the restored %s is in use: choose another one with --into", catalog.ErrExists,
 			part)
 	default:
-		return fmt.Errorf("restore the %s of %s: %w", part, m.name, err)
+		return fmt.Errorf("restore the %s of %s: %w", part, m.owner.Name, err)
 	}
-}
-
-func (m *memberRestore) copyMail(ctx context.Context, b *catalog.Bucket) error {
-	old, err := mailbox.OpenBackup(ctx, m.scratch.o.Store, b)
-	if err != nil {
-		return err
-	}
-	m.result.Messages, err = m.o.Mailboxes.Restore(ctx, old, mailbox.RestoreOptions{
-		Owner: m.owner, Under: m.result.Into, Unreadable: m.unreadable,
-		KeepNames: m.o.Catalog.Allow(ctx, format.Five) == nil,
-	})
-	return err
-}
-
-func (m *memberRestore) copyCalendars(ctx context.Context, b *catalog.Bucket) error {
-	old, err := calendar.OpenBackup(ctx, m.scratch.o.Store, b)
-	if err != nil {
-		return err
-	}
-	m.result.Collections, err = m.o.Calendars.Restore(ctx, cmp.Or(m.owner.Person, m.owner.Group), old, m.result.Into)
-	if err != nil || m.owner.Person == "" {
-		return err
-	}
-	var leftOut int64
-	m.result.Polls, leftOut, err = m.o.Calendars.RestorePolls(ctx, m.owner.Person, old)
-	if leftOut > 0 {
-		m.out.Notes = append(m.out.Notes, fmt.Sprintf(
-			"%d date polls were left out: a person has at most %d", leftOut, calendar.MaxPolls))
-	}
-	return err
 }

@@ -15,10 +15,12 @@ import (
 	"grange/internal/calendar"
 	"grange/internal/calendar/calendartest"
 	"grange/internal/cluster/catalog"
+	"grange/internal/files"
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/lib/seal"
 	"grange/internal/mail/mailbox"
+	"grange/internal/mail/mailbox/filter"
 	"grange/internal/mail/mailbox/mailboxtest"
 	"grange/internal/mail/message"
 	"grange/internal/ops/backup"
@@ -31,12 +33,15 @@ type association struct {
 	*world
 	mail      *mailboxtest.World
 	calendars *calendar.Service
+	files     *files.Files
 }
 
 func newAssociation(t *testing.T, w *world) *association {
 	a := &association{world: w, mail: mailboxtest.On(t, w.Parts)}
 	a.calendars = calendar.New(calendar.Options{Store: w.Store, Catalog: w.Catalog, People: a.mail.People, Now: time.Now})
-	w.o.Mailboxes, w.o.Calendars = a.mail.Mailboxes, a.calendars
+	a.files = files.New(files.Options{Store: w.Store, Catalog: w.Catalog, People: a.mail.People, Now: time.Now})
+	w.o.Kinds = slices.Concat(a.mail.People.Kinds(), a.mail.Mailboxes.Kinds(nil), filter.Kinds(a.mail.Mailboxes),
+		a.calendars.Kinds(), a.files.Kinds(), backup.Kinds())
 	return a
 }
 
@@ -305,16 +310,5 @@ func TestOnePersonsFilesComeBackIntoANewPrivateBucket(t *testing.T) {
 	a.mail.Person("eve")
 	if _, err := a.job().Restore(ctx, backup.RestoreOptions{Person: "eve"}); !errors.Is(err, backup.ErrNoBackup) {
 		t.Errorf("somebody who came after the backup: %v", err)
-	}
-}
-
-func TestALargeFileIsCopiedInParts(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, storetest.New(t, encrypted()), t.TempDir())
-	data := content(2, 11<<20)
-	put := store.PutOptions{Key: "film", Body: bytes.NewReader(data), Size: int64(len(data))}
-	w.must(backup.PutInParts(t.Context(), w.Store, w.Parts.Bucket(t, "films"), &put, 5<<20))
-	if got, err := w.read("films", "film"); err != nil || !bytes.Equal(got, data) {
-		t.Errorf("got %d bytes, %v", len(got), err)
 	}
 }

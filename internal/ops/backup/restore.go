@@ -66,6 +66,8 @@ type Restored struct {
 	Undecryptable int64 `json:"undecryptable,omitempty"`
 	// Member is set for a restore of one person or group.
 	Member *RestoredMember `json:"member,omitempty"`
+	// LeftOut names the kinds of data that the restore of one person or group does not bring back, with the reasons.
+	LeftOut []string `json:"left_out,omitempty"`
 	// Notes are other things that are not as they were.
 	Notes []string `json:"notes,omitempty"`
 }

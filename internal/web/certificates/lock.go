@@ -112,9 +112,7 @@ func (l *locks) expired(name string, revision uint64) bool {
 }
 
 func (k *lock) write(ctx context.Context) error {
-	revision, err := k.of.catalog.SetSetting(ctx, catalog.SettingChange{
-		Name: settingName(lockPrefix, k.name), Value: []byte(k.owner), Expected: &k.revision,
-	})
+	revision, err := lockSettings.Swap(ctx, k.of.catalog, settingKey(lockPrefix, k.name), new([]byte(k.owner)), k.revision)
 	if err == nil {
 		k.revision = revision
 	}
@@ -164,9 +162,7 @@ func (k *lock) release(ctx context.Context) error {
 	<-k.done
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), k.of.keep/4)
 	defer cancel()
-	_, err := k.of.catalog.SetSetting(ctx, catalog.SettingChange{
-		Name: settingName(lockPrefix, k.name), Expected: &k.revision,
-	})
+	_, err := lockSettings.Swap(ctx, k.of.catalog, settingKey(lockPrefix, k.name), nil, k.revision)
 	if errors.Is(err, catalog.ErrConflict) {
 		return nil // somebody else's by now
 	}

@@ -111,15 +111,13 @@ func (r *record) save(ctx context.Context, c Catalog) error {
 	if err != nil {
 		return err
 	}
-	r.revision, err = c.SetSetting(ctx, catalog.SettingChange{
-		Name: settingName(recordPrefix, r.Name), Value: raw, Expected: &r.revision,
-	})
+	r.revision, err = recordSettings.Swap(ctx, c, settingKey(recordPrefix, r.Name), &raw, r.revision)
 	return err
 }
 
 // remove forgets the record if nobody changed it since it was read.
 func (r *record) remove(ctx context.Context, c Catalog) error {
-	_, err := c.SetSetting(ctx, catalog.SettingChange{Name: settingName(recordPrefix, r.Name), Expected: &r.revision})
+	_, err := recordSettings.Swap(ctx, c, settingKey(recordPrefix, r.Name), nil, r.revision)
 	return err
 }
 

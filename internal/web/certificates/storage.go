@@ -62,6 +62,9 @@ func newStorage(c Catalog, l *locks) *storage {
 	return s
 }
 
+// settingKey is settingName without the prefix.
+func settingKey(prefix, name string) string { return settingName(prefix, name)[len(prefix):] }
+
 // settingName is the name of the setting for something: its own name if it is short enough, else a hash of that.
 func settingName(prefix, name string) string {
 	if len(prefix)+len(name) <= catalog.NameMax {
@@ -131,8 +134,7 @@ func (s *storage) Store(ctx context.Context, key string, value []byte) error {
 	if err != nil {
 		return err
 	}
-	_, err = s.catalog.SetSetting(ctx, catalog.SettingChange{Name: settingName(filePrefix, key), Value: raw})
-	return err
+	return fileSettings.Set(ctx, s.catalog, settingKey(filePrefix, key), &raw)
 }
 
 // Load implements certmagic.Storage.
@@ -167,7 +169,7 @@ func decodeFile(s catalog.Setting) (f file, err error) {
 func (s *storage) Delete(ctx context.Context, key string) error {
 	found, err := s.files(ctx, key)
 	for _, f := range found {
-		_, gone := s.catalog.SetSetting(ctx, catalog.SettingChange{Name: settingName(filePrefix, f.Key)})
+		gone := fileSettings.Set(ctx, s.catalog, settingKey(filePrefix, f.Key), nil)
 		err = errors.Join(err, gone)
 	}
 	return err

@@ -145,9 +145,7 @@ func (s *Sites) takeDomain(ctx context.Context, by Requester, b *catalog.Bucket,
 	if err != nil {
 		return err
 	}
-	_, err = audited.SetSetting(ctx, catalog.SettingChange{
-		Name: domainSetting + host, Value: []byte(strconv.FormatUint(uint64(b.ID), 10)), Expected: &old.Revision,
-	})
+	_, err = domainOwners.Swap(ctx, audited, host, new(strconv.AppendUint(nil, uint64(b.ID), 10)), old.Revision)
 	if errors.Is(err, catalog.ErrConflict) {
 		return DomainTaken.refuse("somebody else has just taken %s", host)
 	}
@@ -167,8 +165,7 @@ func (s *Sites) freeDomain(ctx context.Context, by people.Actor, b *catalog.Buck
 	if err != nil {
 		return err
 	}
-	_, err = audited.SetSetting(ctx, catalog.SettingChange{Name: domainSetting + host})
-	return err
+	return domainOwners.Set(ctx, audited, host, nil)
 }
 
 // RemoveDomain takes a domain from a site.

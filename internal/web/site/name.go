@@ -181,8 +181,7 @@ func (s *Sites) Freeze(ctx context.Context, name, reason string) (*Site, error) 
 	if reason == "" {
 		return nil, refuse("say why: visitors read it")
 	}
-	change := catalog.SettingChange{Name: frozenSetting + name, Value: []byte(reason)}
-	if _, err := s.o.Catalog.SetSetting(ctx, change); err != nil {
+	if err := frozenNames.Set(ctx, s.o.Catalog, name, new([]byte(reason))); err != nil {
 		return nil, err
 	}
 	return s.change(ctx, name, func(one *Site) error { one.Frozen = reason; return nil }) // from now on on all nodes
@@ -190,7 +189,7 @@ func (s *Sites) Freeze(ctx context.Context, name, reason string) (*Site, error) 
 
 // Thaw shows a frozen site again.
 func (s *Sites) Thaw(ctx context.Context, name string) (*Site, error) {
-	if _, err := s.o.Catalog.SetSetting(ctx, catalog.SettingChange{Name: frozenSetting + name}); err != nil {
+	if err := frozenNames.Set(ctx, s.o.Catalog, name, nil); err != nil {
 		return nil, err
 	}
 	return s.change(ctx, name, func(one *Site) error { one.Frozen, one.Trash = "", nil; return nil })

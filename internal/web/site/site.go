@@ -69,6 +69,8 @@ const (
 	settingsVersion = 1
 	// keepDays is how long earlier releases are kept.
 	keepDays = 30
+	// releasesRule is the id of the lifecycle rule that deletes them.
+	releasesRule = "earlier releases of the site"
 )
 
 // Options are the parts of Sites.
@@ -255,7 +257,7 @@ func (s *Sites) keepReleases(ctx context.Context, b *catalog.Bucket) error {
 	if err != nil || rules.Versioning != engine.Unversioned {
 		return err
 	}
-	return s.o.Store.KeepVersions(ctx, b, "earlier releases of the site", keepDays)
+	return s.o.Store.KeepVersions(ctx, b, releasesRule, keepDays)
 }
 
 // change changes the settings of a site as they are.

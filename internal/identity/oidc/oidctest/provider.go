@@ -88,6 +88,8 @@ func (p *Provider) add(t testing.TB, parts *storetest.Parts) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	kinds := oidc.Kinds(oidc.Options{People: all, Store: parts.Store, Catalog: parts.Catalog, Now: p.Now})
+	all.SetKinds(append(all.Kinds(), kinds...))
 	if p.People == nil {
 		p.People, p.Store = all, parts.Store
 	}

@@ -1,0 +1,43 @@
+package adminserver
+
+import (
+	"grange/internal/admin"
+	"grange/internal/identity/userdata"
+	programs "grange/internal/netx/route"
+	"grange/internal/store/db"
+	"grange/internal/store/notify"
+)
+
+var (
+	routeSettings    = db.RawSetting(programs.Settings)
+	tcpRouteSettings = db.RawSetting(programs.TCPSettings)
+	primarySettings  = db.RawSetting(programs.PrimarySettings)
+	webhookSettings  = db.RawSetting(notify.Setting(""))
+)
+
+// Kinds declares what the admin API stores by itself.
+func Kinds() userdata.Kinds {
+	return userdata.Kinds{
+		userdata.ClusterKind(userdata.Kind{
+			Name: "route", Title: "Routes to other applications",
+			Storage: userdata.Storage{
+				Settings: []db.Schema{
+					userdata.Decoded(routeSettings, programs.Decode), userdata.Decoded(tcpRouteSettings, programs.DecodeTCP),
+					userdata.Decoded(primarySettings, programs.DecodePrimary),
+				},
+			},
+			Export: userdata.ClusterConfiguration,
+		}),
+		userdata.ClusterKind(userdata.Kind{
+			Name: "webhook", Title: "Webhooks",
+			Storage:  userdata.Storage{Settings: []db.Schema{userdata.Decoded(webhookSettings, notify.Decode)}},
+			Export:   userdata.ClusterConfiguration,
+			Rotation: `"grange webhook set" with a new secret`,
+		}),
+		userdata.ClusterKind(userdata.Kind{
+			Name: "migration-ledger", Title: "What migrations have copied",
+			Storage: userdata.Storage{Rows: userdata.RowsIn(admin.ImportLedger, "", userdata.Opaque(""))},
+			Export:  userdata.Reproducible,
+		}),
+	}
+}

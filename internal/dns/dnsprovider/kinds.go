@@ -1,0 +1,19 @@
+package dnsprovider
+
+import (
+	"grange/internal/cluster/catalog"
+	"grange/internal/identity/userdata"
+	"grange/internal/store/db"
+)
+
+var providerSettings = db.RawSetting(catalog.DNSProviderSettings)
+
+// Kinds declares DNS providers.
+func Kinds() userdata.Kinds {
+	return userdata.Kinds{userdata.ClusterKind(userdata.Kind{
+		Name: "dns-provider", Title: "DNS providers",
+		Storage:  userdata.Storage{Settings: []db.Schema{providerSettings}},
+		Export:   userdata.ClusterConfiguration,
+		Rotation: "a token is replaced at its provider, and then set again",
+	})}
+}

@@ -1,0 +1,15 @@
+package keyrotation
+
+import (
+	"grange/internal/identity/userdata"
+	"grange/internal/store/db"
+)
+
+// Kinds declares the progress of a key rotation.
+func Kinds() userdata.Kinds {
+	return userdata.Kinds{userdata.ClusterKind(userdata.Kind{
+		Name: "key-rotation", Title: "The progress of a key rotation",
+		Storage: userdata.Storage{Settings: []db.Schema{rotationSetting}},
+		Export:  userdata.Reproducible,
+	})}
+}
