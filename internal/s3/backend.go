@@ -19,8 +19,8 @@ func On(s *store.Store) func(context.Context, store.RequestOptions) Backend {
 // Backend is what the S3 frontend needs of a *store.Store for one request. The comments there say what each method
 // promises.
 type Backend interface {
+	store.Request
 	End()
-	Doubtful() bool
 	Repeatable() bool
 
 	Bucket(ctx context.Context, name string) (*catalog.Bucket, error)

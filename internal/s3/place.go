@@ -45,18 +45,18 @@ func (c *call) findPlace() error {
 }
 
 // expect is what the request seems to be about before it is authenticated, so that the store can begin to look. Nothing
-// is decided on it.
-func (s *Server) expect(r *http.Request) store.RequestOptions {
-	h := store.RequestOptions{Reads: true}
+// is decided on it. speculative says that the request suits store.Attempt.
+func (s *Server) expect(r *http.Request) (h store.RequestOptions, speculative bool) {
+	h.Reads = true
 	h.Bucket, h.Key = s.apparent(r)
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
-		return store.RequestOptions{Again: h.Key != "" && writesLittle(r)}
+		return store.RequestOptions{}, h.Key != "" && writesLittle(r)
 	}
-	h.Again = h.Key != "" && only(r, readsObject) || h.Key == "" && h.Bucket != "" && r.Method == http.MethodGet &&
+	speculative = h.Key != "" && only(r, readsObject) || h.Key == "" && h.Bucket != "" && r.Method == http.MethodGet &&
 		only(r, listsObjects)
 	h.Latest = h.Key != "" && !strings.Contains(r.URL.RawQuery, "versionId") &&
 		!strings.Contains(r.URL.RawQuery, "uploadId")
-	return h
+	return h, speculative
 }
 
 // apparent are the bucket and the key that a request seems to name before it is authenticated.

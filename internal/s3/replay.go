@@ -9,7 +9,7 @@ import (
 )
 
 // replayMax is the largest body that is kept while it is read, so that the request can be carried out again
-// (store.RequestOptions.Again).
+// (store.Attempt).
 const replayMax = 1 << 20
 
 // replay is a body that can be read again. It keeps what was read only where the request may have to be carried out
@@ -41,9 +41,9 @@ func (c *call) source() (io.ReadCloser, error) {
 	return p, nil
 }
 
-// rewind begins the body anew. It does nothing on nil: there was none.
+// rewind begins the body anew. It does nothing on nil, and before the body was opened.
 func (p *replay) rewind() {
-	if p != nil {
+	if p != nil && p.begun {
 		p.at, p.second = 0, true
 	}
 }

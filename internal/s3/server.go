@@ -202,12 +202,12 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		who: access.Anonymous, trace: span, share: s.budget.Share(),
 	}
 	defer c.drain() // last: what the request took is for others again
-	o := s.expect(r)
+	o, speculative := s.expect(r)
 	o.Origin = c.eventOrigin
 	c.store = s.begin(ctx, o)
 	defer c.store.End()
 	defer c.share.Free()
-	if o.Again && !o.Reads {
+	if speculative && !o.Reads {
 		c.replay = &replay{src: r.Body, size: r.ContentLength, kept: s.replays}
 		defer c.replay.free()
 	}
@@ -223,7 +223,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		c.refuse(err)
 		return
 	}
-	if err := c.serve(ctx); err != nil {
+	if err := c.serve(ctx, speculative); err != nil {
 		c.refuse(err)
 	}
 }
@@ -235,19 +235,15 @@ func (c *call) nameAnswer() {
 	c.set("Server", "Grange")
 }
 
-// serve carries the request out, and once more if it failed by what this node remembered of the catalog
-// (store.Store.Doubtful).
-func (c *call) serve(ctx context.Context) error {
-	fresh := *c
-	err := c.attempt(ctx)
-	if err == nil || c.w.Status != 0 || c.body.Failed || !byCatalog(err) || !c.store.Doubtful() {
-		return err
+// serve carries the request out.
+func (c *call) serve(ctx context.Context, speculative bool) error {
+	if !speculative {
+		return c.attempt(ctx)
 	}
-	*c = fresh
-	clear(c.w.Header())
-	c.nameAnswer()
-	c.replay.rewind()
-	return c.attempt(ctx)
+	return exchange.Attempt(c.store, c.w, c, func() error {
+		c.replay.rewind()
+		return c.attempt(ctx)
+	}, func(err error) bool { return c.body.Failed || !byCatalog(err) })
 }
 
 // byCatalog tells whether a request may have failed by what the catalog says, and not only by what is in an index.

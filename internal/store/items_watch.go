@@ -128,37 +128,40 @@ func (s *Store) look(ctx context.Context, b *catalog.Bucket, w *ItemWatch) (*Ite
 	return s.changedItems(ctx, v, b, w, false)
 }
 
-// lookAgain is one look, told by the watch or not. It is decided by what this node remembers of the catalog, and once
-// more if that may be old, or if the replica may be that told.
-func (s *Store) lookAgain(ctx context.Context, b *catalog.Bucket, w *ItemWatch, told bool) (page *ItemPage, err error) {
-	r := s.Begin(ctx, RequestOptions{Again: true})
+// lookAgain is one look, told by the watch or not. If one that was told fails, the replica that told may be old, and
+// the group is asked.
+func (s *Store) lookAgain(ctx context.Context, b *catalog.Bucket, w *ItemWatch, told bool) (*ItemPage, error) {
+	r := s.Begin(ctx, RequestOptions{})
 	defer r.End()
-	for {
-		if err = w.Permitted(r); err == nil {
-			var v replica.View
-			if told {
-				v, err = r.replicas.ReadWoken(b.Group(w.Partition))
-			} else {
-				v, err = r.replicas.Read(ctx, b.Group(w.Partition))
-			}
-			if err == nil {
-				page, err = r.changedItems(ctx, v, b, w, told)
-			}
+	page, err := Attempt(r, func() (*ItemPage, error) {
+		err := w.Permitted(r)
+		if err != nil {
+			return nil, err
 		}
-		if err == nil || errors.Is(err, ctx.Err()) || !r.Doubtful() && !told {
-			return page, err
+		var v replica.View
+		if told {
+			v, err = r.replicas.ReadWoken(b.Group(w.Partition))
+		} else {
+			v, err = r.replicas.Read(ctx, b.Group(w.Partition))
 		}
-		told = false
+		if err != nil {
+			return nil, err
+		}
+		return r.changedItems(ctx, v, b, w, told)
+	}, func(err error) bool { return told || errors.Is(err, ctx.Err()) })
+	if err != nil && told && !errors.Is(err, ctx.Err()) {
+		return s.lookAgain(ctx, b, w, false)
 	}
+	return page, err
 }
 
 // lookAhead takes an answer that came without being asked for. nil: it does not say what is to be shown, and the caller
 // asks. Content in blocks is left to that: nobody has kept them for this answer.
 func (s *Store) lookAhead(ctx context.Context, b *catalog.Bucket, w *ItemWatch, answer index.Answer) *ItemPage {
-	r := s.Begin(ctx, RequestOptions{Again: true})
+	r := s.Begin(ctx, RequestOptions{})
 	defer r.End()
 	a, err := itemsIn(answer)
-	if err != nil || a.TooOld || w.Permitted(r) != nil {
+	if err != nil || a.TooOld {
 		return nil
 	}
 	for i := range a.Items {
@@ -168,7 +171,12 @@ func (s *Store) lookAhead(ctx context.Context, b *catalog.Bucket, w *ItemWatch, 
 			}
 		}
 	}
-	page, err := r.changedPage(ctx, b, w, a, true)
+	page, err := Attempt(r, func() (*ItemPage, error) {
+		if err := w.Permitted(r); err != nil {
+			return nil, err
+		}
+		return r.changedPage(ctx, b, w, a, true)
+	}, func(error) bool { return true })
 	if err != nil || len(page.Items) == 0 {
 		return nil
 	}

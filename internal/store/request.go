@@ -11,7 +11,7 @@ import (
 	"grange/internal/lib/id"
 )
 
-// ErrOldCatalog ends a request that has to be carried out again; see RequestOptions.Again.
+// ErrOldCatalog ends a request that has to be carried out again; see Attempt.
 var ErrOldCatalog = replica.ErrOldCatalog
 
 // ErrKeyRevoked reports a write whose fenced access key was revoked after the request began; see Store.Identity.
@@ -26,11 +26,6 @@ type RequestOptions struct {
 	Reads bool
 	// Latest says that it looks up the latest version of the key.
 	Latest bool
-	// Again says that the request can be carried out anew, and that it succeeds only by what it reads or changes in an
-	// index. It may then be decided by what this node remembers of the catalog, without a round trip; when it fails, and
-	// Doubtful says so, the caller carries it out again. The second attempt must inherit no decision of the first, and
-	// must not go on reading a body that the first has begun.
-	Again bool
 	// Origin is what events tell of each of its changes; nil: nothing.
 	Origin func() engine.Origin
 }
@@ -38,7 +33,7 @@ type RequestOptions struct {
 // Begin gives the store for one request, whose reads then share their barriers: see replica.Request for what that asks
 // of it. The caller calls End when the request is over.
 func (s *Store) Begin(ctx context.Context, o RequestOptions) *Store {
-	hint := replica.Hint{Reads: o.Reads, Again: o.Again}
+	hint := replica.Hint{Reads: o.Reads}
 	if o.Reads && o.Bucket != "" {
 		hint.Likely = o.likely
 	}
@@ -59,10 +54,6 @@ func (o *RequestOptions) likely(remembered catalog.View, along int) (id.Group, i
 
 // End ends the request of the store.
 func (s *Store) End() { s.replicas.End() }
-
-// Doubtful tells whether a request that failed has to be carried out again, as RequestOptions.Again said it can be.
-// That happens once.
-func (s *Store) Doubtful() bool { return s.replicas.Doubtful() }
 
 // Repeatable tells whether the request may have to be carried out again, so that its body must be kept.
 func (s *Store) Repeatable() bool { return s.replicas.Repeatable() }

@@ -21,14 +21,13 @@ var errDenied = errors.New("denied")
 // writeAsS3 does what a small PutObject of the S3 face does: it decides by the bucket's "policy", which is a word, and
 // stores the word that it saw. It tells how often it had to begin.
 func writeAsS3(ctx context.Context, p *storetest.Parts, bucket, key string) (saw string, attempts int, err error) {
-	p = p.Begin(ctx, store.RequestOptions{Again: true})
+	p = p.Begin(ctx, store.RequestOptions{})
 	defer p.End()
-	for attempts = 1; ; attempts++ {
-		saw, err = decideAndPut(ctx, p, bucket, key)
-		if err == nil || !p.Doubtful() {
-			return saw, attempts, err
-		}
-	}
+	saw, err = store.Attempt(p, func() (string, error) {
+		attempts++
+		return decideAndPut(ctx, p, bucket, key)
+	}, nil)
+	return saw, attempts, err
 }
 
 func decideAndPut(ctx context.Context, p *storetest.Parts, bucket, key string) (saw string, err error) {
@@ -202,14 +201,14 @@ func TestNoWriteIsDecidedByAnOldCatalog(t *testing.T) {
 
 // readAsS3 does what a GetObject of the S3 face does, and begins again where it must.
 func readAsS3(ctx context.Context, p *storetest.Parts, bucket, key string) (saw, got string, attempts int, err error) {
-	p = p.Begin(ctx, store.RequestOptions{Bucket: bucket, Key: key, Reads: true, Latest: true, Again: true})
+	p = p.Begin(ctx, store.RequestOptions{Bucket: bucket, Key: key, Reads: true, Latest: true})
 	defer p.End()
-	for attempts = 1; ; attempts++ {
+	got, err = store.Attempt(p, func() (got string, err error) {
+		attempts++
 		saw, got, err = decideAndGet(ctx, p, bucket, key)
-		if err == nil || !p.Doubtful() {
-			return saw, got, attempts, err
-		}
-	}
+		return got, err
+	}, nil)
+	return saw, got, attempts, err
 }
 
 func decideAndGet(ctx context.Context, p *storetest.Parts, bucket, key string) (saw, got string, err error) {
@@ -275,9 +274,10 @@ func TestAccountThatWasJustMadeIsFound(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r := behind.Begin(t.Context(), store.RequestOptions{Bucket: "box", Reads: true, Again: true})
+		r := behind.Begin(t.Context(), store.RequestOptions{Bucket: "box", Reads: true})
 		defer r.End()
-		if _, err := r.Store.Bucket(t.Context(), "box"); err != nil {
+		_, err = store.Attempt(r, func() (any, error) { return r.Store.Bucket(t.Context(), "box") }, nil)
+		if err != nil {
 			t.Fatal(err)
 		}
 		if a, err := r.Account(t.Context(), made.ID); err != nil || a.Name != "new" {

@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,22 +72,27 @@ func (s *Service) Authorize(ctx context.Context, c Caller) error {
 	return s.request(ctx, c, false, func(db.Partition) error { return nil })
 }
 
-// request runs f on the caller's partition. The first attempt trusts the node's copy of the catalog. Only failures
-// that have certainly changed nothing are repeated.
+// request runs f on the caller's partition. Only failures that have certainly changed nothing are repeated.
 func (s *Service) request(ctx context.Context, c Caller, write bool, f func(db.Partition) error) error {
-	attempt := func(trusting bool) (again bool, err error) {
-		request := s.o.Store.Begin(ctx, store.RequestOptions{Again: trusting})
+	run := func(speculative bool) error {
+		request := s.o.Store.Begin(ctx, store.RequestOptions{})
 		defer request.End()
-		bucket, err := c.Authorize(ctx, request, write)
-		if err != nil {
-			return request.Doubtful(), err
+		// The outcome of f is a result, not a failure of the attempt: another caller's request may have committed it.
+		attempt := func() (outcome, refusal error) {
+			bucket, err := c.Authorize(ctx, request, write)
+			if err != nil {
+				return nil, err
+			}
+			return f(db.Partition{Store: request, Bucket: bucket, Key: Partition}), nil
 		}
-		err = f(db.Partition{Store: request, Bucket: bucket, Key: Partition})
-		return errors.Is(err, store.ErrOldCatalog) || errors.Is(err, errSnapshotLost), err
+		if speculative {
+			return cmp.Or(store.Attempt(request, attempt, nil))
+		}
+		return cmp.Or(attempt())
 	}
 	for n := 1; ; n++ {
-		again, err := attempt(n == 1)
-		if !again || n == maxAttempts {
+		err := run(n == 1)
+		if n == maxAttempts || !errors.Is(err, store.ErrOldCatalog) && !errors.Is(err, errSnapshotLost) {
 			return err
 		}
 	}

@@ -99,8 +99,14 @@ func (h *leaseHistory) hold(ctx context.Context, s *site, g *HolderGrant, random
 			h.note(func() { h.promised[g.Token] = sent.Add(MinTTL) })
 		}
 		pause()
-		request := s.node.Store.Begin(ctx, store.RequestOptions{Again: random.IntN(2) == 0})
-		_, err := request.Identity(ctx, g.AccessKeyID, "")
+		request := s.node.Store.Begin(ctx, store.RequestOptions{})
+		identify := func() (any, error) { return request.Identity(ctx, g.AccessKeyID, "") }
+		var err error
+		if random.IntN(2) == 0 {
+			_, err = store.Attempt(request, identify, nil)
+		} else {
+			_, err = identify()
+		}
 		bucket, noBucket := request.Bucket(ctx, g.Bucket)
 		pause()
 		if err == nil && noBucket == nil {

@@ -60,7 +60,7 @@ type Options struct {
 	// min.
 	ReaderWait time.Duration
 	// SlowBarrier is how long barriers must take for requests to speculate: to ask an index while the catalog's barrier
-	// is under way, or to go by this node's copy of the catalog (Hint.Again). Default 100 µs.
+	// is under way, or to go by this node's copy of the catalog (Request.Speculate). Default 100 µs.
 	SlowBarrier time.Duration
 }
 

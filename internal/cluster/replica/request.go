@@ -22,17 +22,13 @@ type Hint struct {
 	// asked of it first; nil: that is not known. along is the View.Along of another node. An error says that nothing is
 	// known.
 	Likely func(remembered catalog.View, along int) (id.Group, index.Query, error)
-	// Again says that the request can be carried out anew, and that it succeeds only by what it reads or changes in an
-	// index. It may then be decided by what this node remembers of the catalog, without a round trip; when it fails, and
-	// Doubtful says so, the caller carries it out again.
-	Again bool
 }
 
 // Request is how one request reads and changes groups. Its reads share one barrier of the catalog and one of each
 // group. That is sound since each began after the request did, and those of groups when the catalog was what decides;
 // what is read after a command of the request is asked for anew; a request that reads, waits for something outside and
 // reads again must not be one. What a client may do is decided behind the catalog's barrier before any command is
-// proposed, or see Hint.Again.
+// proposed, or see Speculate.
 type Request struct {
 	*Groups
 	begun    bool            // else nothing is shared, and nothing below is used
@@ -54,7 +50,7 @@ type Request struct {
 
 // Begin begins a request. The caller ends it.
 func (gs *Groups) Begin(ctx context.Context, h Hint) *Request {
-	return &Request{Groups: gs, begun: true, ctx: ctx, hint: h, trusting: h.Again}
+	return &Request{Groups: gs, begun: true, ctx: ctx, hint: h}
 }
 
 // Apart is for who begins no request, such as a worker: each read and each command is one by itself.

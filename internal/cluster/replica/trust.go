@@ -15,11 +15,18 @@ import (
 // again, this time behind the catalog's barrier, unless a command of it was carried out: that one was decided rightly,
 // and its answer counts.
 
-// ErrOldCatalog ends a request that has to be carried out again; see Hint.Again.
+// ErrOldCatalog ends a request that has to be carried out again; see Request.Speculate.
 var ErrOldCatalog = fmt.Errorf("%w: what this node remembers of the catalog may be old", ErrUnavailable)
 
-// Doubtful tells whether a request that failed has to be carried out again, as Hint.Again said it can be. That happens
-// once.
+// Speculate lets a request that has read nothing yet be decided by this node's copy of the catalog. If it then fails,
+// the caller asks Doubtful.
+func (r *Request) Speculate() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.trusting = r.begun
+}
+
+// Doubtful ends the speculation of a request that failed, and tells whether it has to be carried out again.
 func (r *Request) Doubtful() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -195,12 +195,10 @@ func (s *People) PrefetchSession(ctx context.Context, token string) *Person {
 // using finds a session for a request that comes by it, and notes that it is used.
 func (s *People) using(ctx context.Context, find func(*store.Store) (*Session, error)) (*Session, error) {
 	// A session that holds was read in an index, so that this node may go by what it remembers of the catalog.
-	request := s.o.Store.Begin(ctx, store.RequestOptions{Bucket: Bucket, Reads: true, Again: true})
+	request := s.o.Store.Begin(ctx, store.RequestOptions{Bucket: Bucket, Reads: true})
 	defer request.End()
-	found, err := find(request)
-	if err != nil && !errors.Is(err, ErrCodeNeeded) && request.Doubtful() {
-		found, err = find(request)
-	}
+	found, err := store.Attempt(request, func() (*Session, error) { return find(request) },
+		func(err error) bool { return errors.Is(err, ErrCodeNeeded) })
 	if err == nil && s.o.Now().Sub(found.Seen).Abs() > seenEvery && !s.o.Gateway {
 		s.seen(ctx, found)
 	}

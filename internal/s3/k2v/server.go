@@ -119,11 +119,8 @@ type call struct {
 	name   string // of the bucket
 	key    string // of the partition; "" where the path names none
 	body   []byte
-	read   bool  // the body was
 	code   Code  // of the error that was answered
 	poll   *poll // the request waits for a change; nil: it has ended, or will soon
-
-	readErr error // of reading the body
 }
 
 // ServeHTTP implements http.Handler.
@@ -217,11 +214,9 @@ func (c *call) serve() error {
 	if c.r.Method == http.MethodOptions {
 		return c.preflight()
 	}
-	err := c.attempt()
-	if err != nil && c.w.Status == 0 && !errors.Is(err, store.ErrNoItem) && c.store.Doubtful() {
-		return c.attempt()
-	}
-	return err
+	var body receivedBody
+	return exchange.Attempt(c.store, c.w, c, func() error { return c.attempt(&body) },
+		func(err error) bool { return errors.Is(err, store.ErrNoItem) })
 }
 
 // expect tells what the request is likely about: what is decided by an old catalog is carried out again. One that may
@@ -229,11 +224,11 @@ func (c *call) serve() error {
 func (c *call) expect() store.RequestOptions {
 	name, partition, _ := strings.Cut(strings.TrimPrefix(c.r.URL.Path, "/"), "/")
 	reads := c.r.Method == http.MethodGet && !c.r.URL.Query().Has("causality_token")
-	return store.RequestOptions{Bucket: name, Key: partition, Reads: reads, Again: true}
+	return store.RequestOptions{Bucket: name, Key: partition, Reads: reads}
 }
 
 // attempt either has answered, or returns an error before it did.
-func (c *call) attempt() (err error) {
+func (c *call) attempt(body *receivedBody) (err error) {
 	who, signed, err := c.server.signatures.SignIn(c.ctx, c.store, c.r)
 	if err != nil {
 		return err
@@ -252,7 +247,7 @@ func (c *call) attempt() (err error) {
 		return err
 	}
 	c.share.Permit(c.r.Context())
-	if err := c.readBody(); err != nil {
+	if err := c.readBody(body); err != nil {
 		return err
 	}
 	return c.route.handle(c)
@@ -283,18 +278,25 @@ const (
 	pollBodyMax = 16 << 10
 )
 
+// receivedBody outlasts an attempt: the connection gives the body only once.
+type receivedBody struct {
+	read bool
+	data []byte
+	err  error
+}
+
 // readBody reads the body, which is held against its signature.
-func (c *call) readBody() error {
-	if c.read { // by the first attempt: after an error, the connection has only the rest of the body
-		return c.readErr
-	}
+func (c *call) readBody(body *receivedBody) error {
 	limits := auth.BodyLimits{Max: bodyMax, Idle: c.server.o.BodyIdle}
 	if c.route.waits {
 		limits.Max = pollBodyMax
 	}
-	c.read = true
-	c.body, c.readErr = auth.ReadBody(c.w, c.r, c.signed, c.share, limits)
-	return c.readErr
+	if !body.read {
+		body.read = true
+		body.data, body.err = auth.ReadBody(c.w, c.r, c.signed, c.share, limits)
+	}
+	c.body = body.data
+	return body.err
 }
 
 // fail answers with an error. It is the one place where errors become answers, and where internal ones are logged.

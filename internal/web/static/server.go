@@ -183,17 +183,13 @@ func (c *call) serve() (err error) {
 	if c.isReport() {
 		return c.report()
 	}
-	c.store = c.server.o.Store.Begin(c.ctx, store.RequestOptions{Bucket: c.place.Site, Reads: true, Again: true})
+	c.store = c.server.o.Store.Begin(c.ctx, store.RequestOptions{Bucket: c.place.Site, Reads: true})
 	defer c.store.End()
-	fresh := *c
-	err = c.attempt()
-	// A newer catalog changes nothing for a throttled visitor, whose failure would be reported twice.
-	_, throttled := errors.AsType[*people.SlowError](err)
-	if err == nil || throttled || c.w.Status != 0 || !c.store.Doubtful() {
-		return err
-	}
-	*c = fresh
-	return c.attempt()
+	return exchange.Attempt(c.store, c.w, c, c.attempt, func(err error) bool {
+		// A newer catalog changes nothing for a throttled visitor, whose failure would be reported twice.
+		_, throttled := errors.AsType[*people.SlowError](err)
+		return throttled
+	})
 }
 
 // attempt either has answered, or returns an error before it did.
