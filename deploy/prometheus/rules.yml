@@ -125,3 +125,35 @@ groups:
         annotations:
           summary: 'No program behind {{ $labels.route }} answers.'
           description: 'Start the program, or say where it is with "grange route change".'
+      - alert: GrangeBackupOld
+        expr: >-
+          abs(time() - max by (job) (grange_backup_last_success_timestamp_seconds))
+          > (8 - 6 * max by (job) (grange_backup_scheduled)) * 86400
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: 'There is no backup from the last two days, or eight days without a schedule.'
+          description: 'See the last error in "grange worker list", or make a backup.'
+      - alert: GrangeBackupIncomplete
+        expr: max by (job) (grange_backup_last_unread) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The last backup lacks content that could not be read.'
+          description: 'Repair what "grange status" reports, and back up again.'
+      - alert: GrangeDrillFailed
+        expr: max by (job) (grange_backup_drill_failed) == 1
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The last restore drill failed.'
+          description: 'See in "grange status" what did not open.'
+      - alert: GrangeDrillOverdue
+        expr: >-
+          abs(time() - max by (job) (grange_backup_drill_last_timestamp_seconds))
+          > max by (job) (grange_backup_drill_interval_seconds > 0) + 2 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The scheduled restore drill is two days late, or has never run.'
+          description: 'See the last error in "grange worker list".'

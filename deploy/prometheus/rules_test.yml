@@ -145,3 +145,37 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 75m
         exp_samples: [{labels: '{alertname="GrangeProgramDown"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'grange_backup_last_success_timestamp_seconds{job="grange"}', values: '1+0x60 -200000+0x25'}
+      - {series: 'grange_backup_scheduled{job="grange"}', values: '1+0x60 1+0x25'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 75m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 85m
+        exp_samples: [{labels: '{alertname="GrangeBackupOld"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'grange_backup_last_unread{job="grange"}', values: '0+0x60 3+0x25'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 75m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 85m
+        exp_samples: [{labels: '{alertname="GrangeBackupIncomplete"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'grange_backup_drill_failed{job="grange"}', values: '0+0x60 1+0x25'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 75m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 85m
+        exp_samples: [{labels: '{alertname="GrangeDrillFailed"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'grange_backup_drill_last_timestamp_seconds{job="grange"}', values: '1+0x60 -300000+0x25'}
+      - {series: 'grange_backup_drill_interval_seconds{job="grange"}', values: '86400+0x60 86400+0x25'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 75m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 85m
+        exp_samples: [{labels: '{alertname="GrangeDrillOverdue"}', value: 1}]

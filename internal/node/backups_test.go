@@ -1,7 +1,9 @@
 package node
 
 import (
+	"net/http"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,7 +15,7 @@ import (
 
 func TestAScheduledBackupIsMadeOnceADay(t *testing.T) {
 	t.Parallel()
-	l := settings(t, t.TempDir())
+	l := settings(t, t.TempDir(), "GRANGE_METRICS_OPEN=true")
 	r := start(t, l)
 	c := r.client(t, l)
 	at := admin.BackupTarget{
@@ -43,6 +45,12 @@ func TestAScheduledBackupIsMadeOnceADay(t *testing.T) {
 		}
 		if time.Since(begun) > time.Minute {
 			t.Fatal("no backup was made")
+		}
+	}
+	_, metrics := r.send(t, http.MethodGet, r.Admin+"/metrics", nil, -1)
+	for _, want := range []string{"scheduled 1\n", "last_success_timestamp_seconds 1.", "drill_failed 0\n"} {
+		if !strings.Contains(metrics, "\ngrange_backup_"+want) {
+			t.Errorf("the metrics lack grange_backup_%s", want)
 		}
 	}
 	for range 3 {

@@ -46,6 +46,7 @@ func (n *node) openAdminAPI() {
 		AccessLog: n.accessLog, Routes: n.routes.Router, Frontends: n.frontends, Workers: n.workers.Load().Workers,
 	})
 	n.watchPostgres()
+	n.observer.WatchBackups(n.catalog.View)
 	n.adminAPI.now.Store(new(http.Handler(adminserver.New(adminserver.Options{
 		Catalog: n.catalog, Store: n.store, Workers: n.workers.Load(), Cluster: n.clusterAdmin, Backups: n.backups,
 		Status: n.status, People: n.people, LoginClients: n.people, PeopleURL: n.urls.ConsoleURL, Alerts: n.alerts,
