@@ -16,10 +16,11 @@ import (
 
 // DB is a Pebble database in one directory. Its reads see the newest state.
 type DB struct {
-	pebble  *pebble.DB
-	events  Events
-	staging *staging
-	failed  atomic.Pointer[error]
+	pebble   *pebble.DB
+	events   Events
+	staging  *staging
+	logFiles *logFileFS
+	failed   atomic.Pointer[error]
 	// wedged is set when Pebble left a call by panic: its locks may be held, and it cannot be closed.
 	wedged atomic.Bool
 }
@@ -33,7 +34,7 @@ func Open(dir string, o Options) (db *DB, err error) {
 	if err := refuseNewerPebble(dir, o); err != nil {
 		return nil, err
 	}
-	d := &DB{events: o.Events}
+	d := &DB{events: o.Events, logFiles: &logFileFS{FS: o.FS}}
 	defer func() {
 		if r := recover(); r != nil {
 			db, err = nil, fmt.Errorf("open store %s: %w", dir, panicError(r))

@@ -51,6 +51,7 @@ type Events struct {
 const (
 	cacheBytesDefault    = 32 << 20
 	memTableBytesDefault = 16 << 20
+	maxMemTables         = 4
 	openFilesDefault     = 500
 	// pebbleFormat is what Pebble v2.1.7 writes by default and what every later release reads.
 	pebbleFormat = pebble.FormatValueSeparation
@@ -80,10 +81,10 @@ func (o Options) withDefaults() Options {
 // pebbleOptions are the settings of the database under d. Value separation (blob files) stays off: see DESIGN.md.
 func (o Options) pebbleOptions(d *DB) *pebble.Options {
 	po := &pebble.Options{
-		FS:                          o.FS,
+		FS:                          d.logFiles,
 		CacheSize:                   o.CacheBytes,
 		MemTableSize:                o.MemTableBytes,
-		MemTableStopWritesThreshold: 4,
+		MemTableStopWritesThreshold: maxMemTables,
 		MaxOpenFiles:                o.MaxOpenFiles,
 		FormatMajorVersion:          pebbleFormat,
 		L0CompactionThreshold:       4,

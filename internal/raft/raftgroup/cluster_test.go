@@ -317,3 +317,21 @@ func TestOnlyTheLeaderSaysWhatTimeItIs(t *testing.T) {
 		}
 	}
 }
+
+func TestExpiredLogGoesThoughAReplicaLacksIt(t *testing.T) {
+	c := newCluster(t, 3)
+	c.nodes[1].put("k", "0")
+	c.stop(3)
+	c.nodes[1].put("k", "1")
+	end := c.status(1).Commit
+	for n := 1; n <= 2; n++ {
+		if err := c.nodes[n].host.ExpireLog(group, end); err != nil {
+			t.Fatal(err)
+		}
+		c.eventually("a truncated log", func() bool { return c.status(n).First > end })
+	}
+	c.start(3)
+	if got := c.nodes[3].get("k"); got != "1" {
+		t.Errorf("got %q, want the write that was made meanwhile", got)
+	}
+}

@@ -74,6 +74,7 @@ type replica struct {
 	left       atomic.Bool   // is no member any more, or was rolled back, and waits to be let go
 	follows    atomic.Bool   // but still takes the leader's state: see core.Group.Follows
 	applied    atomic.Uint64 // committed to the store by the apply worker
+	expired    atomic.Uint64 // see ExpireLog
 	durable    atomic.Uint64 // on stable storage
 	failed     atomic.Pointer[error]
 
@@ -374,6 +375,15 @@ func (h *Host) Campaign(ctx context.Context, g id.Group) error {
 		return fmt.Errorf("campaign in group %s: %w", g, err)
 	}
 	_, err = h.wait(ctx, r, event{kind: campaign})
+	return err
+}
+
+// ExpireLog has this node's replica of a group remove its log up to an index, soon. Status tells when it has.
+func (h *Host) ExpireLog(g id.Group, index uint64) error {
+	r, err := h.group(g)
+	if err == nil {
+		r.expired.Store(index)
+	}
 	return err
 }
 

@@ -69,6 +69,7 @@ func (l *loop) tick() {
 	for _, r := range l.order {
 		l.guard(r, func() error {
 			r.core.AppliedDurable(r.durable.Load())
+			r.core.ExpireLog(r.expired.Load())
 			r.core.DiskStalled(stalled)
 			return r.core.Tick()
 		})

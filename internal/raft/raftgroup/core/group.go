@@ -114,6 +114,7 @@ type Group struct {
 	ticks   uint64
 	clock   Clock
 	place   place  // as of the last Applied or installed snapshot
+	expired uint64 // up to here the log goes even if other replicas lack it
 	durable uint64 // up to here the state is on stable storage
 	syncing uint64 // up to here it is asked for
 	leaving leaving
@@ -354,18 +355,26 @@ func (g *Group) saveState() {
 	}
 }
 
+// ExpireLog has the entries up to an index removed once they are applied durably, however few they are. A replica that
+// still lacks them gets a snapshot.
+func (g *Group) ExpireLog(index uint64) { g.expired = index }
+
 // maybeTruncate removes the beginning of the log that nobody here needs any more.
 func (g *Group) maybeTruncate() {
 	if g.restored {
 		return // the snapshot that is on its way to the disk says where the log begins
 	}
 	target := g.truncationTarget()
+	overdue := g.expired > g.log.truncated.index
+	if overdue {
+		target = max(target, min(g.expired, g.appliedDurably(), g.catchUpFloor()))
+	}
 	if target <= g.log.truncated.index {
 		return
 	}
 	count := target - g.log.truncated.index
 	size := g.log.bytes * int64(count) / int64(max(1, g.log.last-g.log.truncated.index))
-	if size < g.cfg.TruncateBytes && count < truncateEntries {
+	if size < g.cfg.TruncateBytes && count < truncateEntries && !overdue {
 		return
 	}
 	term, err := g.log.Term(target)
