@@ -23,9 +23,13 @@ type Endpoint struct {
 	// Summary is the help text in the OpenAPI document and on the reference page.
 	Summary    string
 	Permission access.Action
-	// Audit is the action that the server writes to the audit log when a signed-in person calls the operation. It is
-	// empty for reads, and where the handler or the service behind it writes the entry.
+	// Audit is the action that the server writes to the audit log after a change that a signed-in person made, or
+	// that concerns the bucket, site or account of a member or a group. Those default to audit.Administered.
 	Audit audit.Action
+	// Discloses is the action that the server writes before an operation that shows members' data, whoever calls it.
+	Discloses audit.Action
+	// AuditsItself says that the handler, or the service behind it, writes the entry.
+	AuditsItself bool
 	// NoTimeout lifts the server's deadline: the operation runs for as long as the client waits.
 	NoTimeout bool
 

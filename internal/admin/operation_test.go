@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -62,6 +63,16 @@ func TestRequestURIFollowsTheDeclaration(t *testing.T) {
 		got, err := OpRevoke.RequestURI(tc.query, tc.path...)
 		if got != tc.want || (err == nil) != (tc.want != "") {
 			t.Errorf("%s: got %q, %v, want %q", name, got, err, tc.want)
+		}
+	}
+}
+
+func TestEveryExportIsAudited(t *testing.T) {
+	for _, e := range Endpoints() {
+		exports := strings.Contains(strings.ToLower(e.Name+e.Path), "export") || e.RawResponse
+		impersonal := e == OpMetrics.Endpoint || e == OpProfiles.Endpoint || e == OpExportDNSZone.Endpoint
+		if exports && !impersonal && e.Discloses == "" && !e.AuditsItself {
+			t.Errorf("%s hands out data without an audit entry <- please declare Discloses", e.Name)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"grange/internal/identity/audit"
 	"grange/internal/store/access"
 )
 
@@ -30,6 +31,7 @@ var (
 		Query:      []string{"year", "format", "spreadsheet"},
 		Summary:    "Export a year's bookkeeping entries.",
 		Permission: access.PeopleManage,
+		Discloses:  audit.AffairsExported,
 	})
 	OpReverseEntry = declare[NoBody, Reversal](associationSection, Endpoint{
 		Name: "ReverseEntry", Method: "POST", Path: "/v1/association/books/reverse", Query: []string{"entry"},
@@ -55,5 +57,6 @@ var (
 		Name: "ExportMembers", Method: "GET", Path: "/v1/association/members", Query: []string{"spreadsheet"},
 		Summary:    "Export the member register as CSV.",
 		Permission: access.PeopleManage,
+		Discloses:  audit.AffairsExported,
 	})
 )

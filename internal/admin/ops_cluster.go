@@ -161,6 +161,7 @@ var (
 		Summary: "Run a backup, restore or maintenance job. The response is a stream of BackupLine objects; the last one " +
 			"has a result or an error. Disconnecting cancels the job.",
 		Permission: access.AdminManageBackups, NoTimeout: true,
+		AuditsItself: true,
 	})
 	OpWorkers = declare[NoBody, WorkerList](workerSection, Endpoint{
 		Name: "Workers", Method: "GET", Path: "/v1/workers", Query: []string{"node"},

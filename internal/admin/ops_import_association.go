@@ -10,6 +10,7 @@ var (
 		Name: "ExportAffairs", Method: "GET", Path: "/v1/association/export",
 		Summary:    "Export the register, the books, the results of votes and their documents as a tar stream.",
 		Permission: access.PeopleManage, NoTimeout: true,
+		AuditsItself: true,
 	})
 	OpRestoreAffairs = declare[AffairsRecords, AffairsResults](associationSection, Endpoint{
 		Name: "RestoreAffairs", Method: "POST", Path: "/v1/association/restore",

@@ -3,6 +3,7 @@ package admin
 import (
 	"grange/internal/calendar"
 	"grange/internal/files"
+	"grange/internal/identity/audit"
 	"grange/internal/store/access"
 )
 
@@ -20,21 +21,25 @@ var (
 		Name: "ExportCollections", Method: "POST", Path: "/v1/export/collections",
 		Summary:    "List the calendars and address books of a person or a group, with their properties and shares.",
 		Permission: access.PeopleManage, NoTimeout: true,
+		Discloses: audit.CalendarsListed,
 	})
 	OpExportCollectionPage = declare[CollectionPageExport, calendar.ObjectPage](davMigrationSection, Endpoint{
 		Name: "ExportCollectionPage", Method: "POST", Path: "/v1/export/collections/objects",
 		Summary:    "Read a page of events or contacts. A sealed collection needs an escrowed key or the recovery key.",
 		Permission: access.PeopleManage, NoTimeout: true,
+		AuditsItself: true,
 	})
 	OpExportAttachment = declare[AttachmentExport, ExportedAttachment](davMigrationSection, Endpoint{
 		Name: "ExportAttachment", Method: "POST", Path: "/v1/export/collections/attachment",
 		Summary:    "Read an event's attachment.",
 		Permission: access.PeopleManage,
+		Discloses:  audit.CalendarsListed,
 	})
 	OpExportPolls = declare[PollsExport, []calendar.ExportedPoll](davMigrationSection, Endpoint{
 		Name: "ExportPolls", Method: "POST", Path: "/v1/export/polls",
-		Summary:    "Read a person's date polls with their answers, without their links.",
-		Permission: access.PeopleManage,
+		Summary:      "Read a person's date polls with their answers, without their links.",
+		Permission:   access.PeopleManage,
+		AuditsItself: true,
 	})
 	OpImportPoll = declare[calendar.PollMigration, calendar.MigrationResult](davMigrationSection, Endpoint{
 		Name: "ImportPoll", Method: "POST", Path: "/v1/import/polls",

@@ -41,18 +41,21 @@ var (
 	})
 	OpMailScripts = declare[NoBody, MailScripts](mailSection, Endpoint{
 		Name: "MailScripts", Method: "GET", Path: "/v1/export/mail/scripts", Query: []string{"person", "group"},
-		Summary:    "Get the Sieve scripts of a mailbox.",
-		Permission: access.PeopleManage,
+		Summary:      "Get the Sieve scripts of a mailbox.",
+		Permission:   access.PeopleManage,
+		AuditsItself: true,
 	})
 	OpExportMailbox = declare[MailExport, RawBody](mailSection, Endpoint{
 		Name: "ExportMailbox", Method: "POST", Path: "/v1/export/mail",
 		Summary:    "Stream a mailbox that is a group's, in escrow, or open to the recovery key.",
 		Permission: access.PeopleManage, NoTimeout: true,
+		AuditsItself: true,
 	})
 	OpExportMailSignature = declare[MailExport, MailSignature](mailSection, Endpoint{
 		Name: "ExportMailSignature", Method: "POST", Path: "/v1/export/mail/signature",
-		Summary:    "Read the signature of a mailbox that is in escrow, or open to the recovery key.",
-		Permission: access.PeopleManage,
+		Summary:      "Read the signature of a mailbox that is in escrow, or open to the recovery key.",
+		Permission:   access.PeopleManage,
+		AuditsItself: true,
 	})
 	OpImportMailSignature = declare[MailSignatureImport, MailSignatureOutcome](mailSection, Endpoint{
 		Name: "ImportMailSignature", Method: "POST", Path: "/v1/import/mail/signature",

@@ -21,7 +21,8 @@ var (
 	})
 	OpExportDirectory = declare[DirectoryPageRequest, DirectoryPage](peopleSection, Endpoint{
 		Name: "ExportDirectory", Method: "POST", Path: "/v1/export/people",
-		Summary:    "List people and groups in the form that an import takes, optionally with password hashes.",
-		Permission: access.PeopleManage,
+		Summary:      "List people and groups in the form that an import takes, optionally with password hashes.",
+		Permission:   access.PeopleManage,
+		AuditsItself: true,
 	})
 )

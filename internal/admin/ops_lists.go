@@ -73,6 +73,7 @@ var (
 		Name: "HeldListMessage", Method: "GET", Path: "/v1/lists/{list}/held/{id}",
 		Summary:    "Download a message that waits for a moderator.",
 		Permission: access.PeopleManage, NoTimeout: true,
+		AuditsItself: true,
 	})
 	OpModerateListMessage = declare[ListDecision, NoBody](listsSection, Endpoint{
 		Name: "ModerateListMessage", Method: "POST", Path: "/v1/lists/{list}/held/{id}",
@@ -93,6 +94,7 @@ var (
 		Name: "ArchivedListMessage", Method: "GET", Path: "/v1/lists/{list}/archive/{id}",
 		Summary:    "Download an archived message.",
 		Permission: access.PeopleManage, NoTimeout: true,
+		AuditsItself: true,
 	})
 	OpDeleteArchivedListMessage = declare[NoBody, NoBody](listsSection, Endpoint{
 		Name: "DeleteArchivedListMessage", Method: "DELETE", Path: "/v1/lists/{list}/archive/{id}",

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"grange/internal/identity/audit"
 	"grange/internal/mail/mta"
 	"grange/internal/store/access"
 )
@@ -75,6 +76,7 @@ var (
 		Name: "TraceMail", Method: "GET", Path: "/v1/mail/trace", Query: []string{"id"},
 		Summary:    "Get the delivery log of a message. Without an id, get the latest events.",
 		Permission: access.PeopleManage,
+		Discloses:  audit.MailTraced,
 	})
 	OpMailAllowList = declare[NoBody, []mta.AllowEntry](mailSection, Endpoint{
 		Name: "MailAllowList", Method: "GET", Path: "/v1/mail/allow-list",

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"grange/internal/identity/audit"
 	"grange/internal/store/access"
 )
 
@@ -47,6 +48,7 @@ var (
 		Name: "ExportPerson", Method: "GET", Path: "/v1/people/{person}/export",
 		Summary:    "Export all of a person's data as a ZIP archive.",
 		Permission: access.PeopleManage, NoTimeout: true,
+		Discloses: audit.PersonExported,
 	})
 	OpPersonGrants = declare[NoBody, PersonGrantList](peopleSection, Endpoint{
 		Name: "PersonGrants", Method: "GET", Path: "/v1/people/{person}/grants",

@@ -41,8 +41,9 @@ var (
 	})
 	OpCreateUser = declare[NewUser, User](accountSection, Endpoint{
 		Name: "CreateUser", Method: "POST", Path: "/v1/accounts/{account}/users",
-		Summary:    "Create an IAM user without permissions.",
-		Permission: access.AdminManageKeys,
+		Summary:      "Create an IAM user without permissions.",
+		Permission:   access.AdminManageKeys,
+		AuditsItself: true,
 	})
 	OpUser = declare[NoBody, User](accountSection, Endpoint{
 		Name: "User", Method: "GET", Path: "/v1/accounts/{account}/users/{user}",
@@ -51,8 +52,9 @@ var (
 	})
 	OpDeleteUser = declare[NoBody, NoBody](accountSection, Endpoint{
 		Name: "DeleteUser", Method: "DELETE", Path: "/v1/accounts/{account}/users/{user}",
-		Summary:    "Delete an IAM user that has no access keys, and its policies.",
-		Permission: access.AdminManageKeys,
+		Summary:      "Delete an IAM user that has no access keys, and its policies.",
+		Permission:   access.AdminManageKeys,
+		AuditsItself: true,
 	})
 	OpUserPolicy = declare[NoBody, JSONObject](accountSection, Endpoint{
 		Name: "UserPolicy", Method: "GET", Path: "/v1/accounts/{account}/users/{user}/policies/{policy}",
@@ -61,13 +63,15 @@ var (
 	})
 	OpPutUserPolicy = declare[JSONObject, User](accountSection, Endpoint{
 		Name: "PutUserPolicy", Method: "PUT", Path: "/v1/accounts/{account}/users/{user}/policies/{policy}",
-		Summary:    "Set an inline policy of an IAM user. The body is the policy document.",
-		Permission: access.AdminManageKeys,
+		Summary:      "Set an inline policy of an IAM user. The body is the policy document.",
+		Permission:   access.AdminManageKeys,
+		AuditsItself: true,
 	})
 	OpDeleteUserPolicy = declare[NoBody, NoBody](accountSection, Endpoint{
 		Name: "DeleteUserPolicy", Method: "DELETE", Path: "/v1/accounts/{account}/users/{user}/policies/{policy}",
-		Summary:    "Delete an inline policy of an IAM user.",
-		Permission: access.AdminManageKeys,
+		Summary:      "Delete an inline policy of an IAM user.",
+		Permission:   access.AdminManageKeys,
+		AuditsItself: true,
 	})
 	OpKeys = declare[NoBody, KeyList](accountSection, Endpoint{
 		Name: "Keys", Method: "GET", Path: "/v1/keys", Query: []string{"account", "after", "max"},
@@ -194,13 +198,15 @@ var (
 	})
 	OpGrant = declare[GrantChange, Bucket](bucketSection, Endpoint{
 		Name: "Grant", Method: "POST", Path: "/v1/buckets/{bucket}/grants/{key}",
-		Summary:    "Grant an access key additional rights on a bucket.",
-		Permission: access.AdminManageBuckets,
+		Summary:      "Grant an access key additional rights on a bucket.",
+		Permission:   access.AdminManageBuckets,
+		AuditsItself: true,
 	})
 	OpRevoke = declare[NoBody, Bucket](bucketSection, Endpoint{
 		Name: "Revoke", Method: "DELETE", Path: "/v1/buckets/{bucket}/grants/{key}", Query: []string{"rights"},
-		Summary:    "Revoke an access key's rights on a bucket. rights is a comma-separated list; the default is all.",
-		Permission: access.AdminManageBuckets,
+		Summary:      "Revoke an access key's rights on a bucket. rights is a comma-separated list; the default is all.",
+		Permission:   access.AdminManageBuckets,
+		AuditsItself: true,
 	})
 	OpWebhooks = declare[NoBody, WebhookList](bucketSection, Endpoint{
 		Name: "Webhooks", Method: "GET", Path: "/v1/webhooks",

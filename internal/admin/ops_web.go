@@ -39,6 +39,7 @@ var (
 		Name: "SiteFiles", Method: "GET", Path: "/v1/sites/{site}/files", Query: []string{"after"},
 		Summary:    "List a web site's files by path.",
 		Permission: access.AdminReadBuckets,
+		Discloses:  audit.BucketRead,
 	})
 	OpDeploySite = declare[site.Plan, Release](siteSection, Endpoint{
 		Name: "DeploySite", Method: "POST", Path: "/v1/sites/{site}/deploys",

@@ -152,6 +152,10 @@ type PeopleRules struct {
 	Address *bool `json:"address,omitempty"`
 	// AddressDomain is the domain of those addresses; empty: the association's oldest mail domain.
 	AddressDomain *string `json:"address_domain,omitempty"`
+	// GroupBytesMax is the quota of a new group; 0: that of a new member.
+	GroupBytesMax *int64 `json:"group_bytes_max,omitempty"`
+	// AuditDays is the retention of the audit log; 0: for ever.
+	AuditDays *int `json:"audit_days,omitempty"`
 }
 
 // RecoveryKey is the private half of the association's recovery key. No machine keeps it.

@@ -15,6 +15,7 @@ import (
 	"grange/internal/calendar/ical"
 	"grange/internal/calendar/vcard"
 	"grange/internal/cluster/index/item"
+	"grange/internal/identity/people"
 	"grange/internal/store/db"
 )
 
@@ -185,7 +186,7 @@ func (c *Collection) History(ctx context.Context, name string, before int64, vis
 			return nil
 		}
 		by, err := k.open(sealed, authorPlace)
-		one := &Change{Sequence: sequence, Time: l.Time, By: c.home.s.called(string(by))}
+		one := &Change{Sequence: sequence, Time: l.Time, By: c.home.s.called(string(by), c.home.Person)}
 		if err == nil {
 			one.Before, err = c.version(ctx, a, was, l.Name, l.Before)
 		}
@@ -215,11 +216,14 @@ func (c *Collection) version(ctx context.Context, a *account, key, name, etag st
 	return c.show(e)
 }
 
-func (s *Service) called(by string) string {
+func (s *Service) called(by string, viewer *people.Person) string {
 	if isAddress(by) {
 		return by
 	}
 	o, _ := s.owner(by) // who was erased has no name
+	if o.person != nil {
+		return o.person.LabelFor(viewer)
+	}
 	return o.Label
 }
 

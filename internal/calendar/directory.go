@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"grange/internal/identity/people"
+	"grange/internal/mail/mta"
 )
 
 // Principal is somebody, or something, to invite or to share with.
@@ -23,17 +24,12 @@ type Principal struct {
 	Addresses []string
 }
 
-// knows tells whether the requester may see a person's name and hosted address without her consent.
-func (h *Home) knows(p *people.Person) bool {
-	return h.Person.IsAdministrator() || p.ID == h.Person.ID || slices.ContainsFunc(p.Groups, h.Person.Belongs)
-}
-
 // findsByName tells whether the requester may see the full name of a person or a group.
 func (h *Home) findsByName(o Owner) bool {
 	if o.IsGroup() {
 		return h.Person.IsAdministrator() || h.Person.Belongs(o.ID)
 	}
-	return h.knows(o.person) || o.person.Profile != nil
+	return h.Person.Knows(o.person) || o.person.Profile != nil
 }
 
 // labelOf is the full name of a person or a group, or the username if the requester may not see that.
@@ -42,6 +38,15 @@ func (h *Home) labelOf(o Owner) string {
 		return o.Label
 	}
 	return o.Name
+}
+
+// isAlias reports that an address of another member is neither her main one nor made of her username.
+func (h *Home) isAlias(p party, address string) bool {
+	if !p.isPerson() || p.id == h.Person.ID || strings.HasSuffix(address, peopleDomain) {
+		return false
+	}
+	hosted, err := mta.OwnAddresses(h.s.o.Catalog.View(), p.id)
+	return err != nil || len(hosted) == 0 || hosted[0] != address
 }
 
 // personPrincipal always has an address at which invitations reach the person, if only the one made of her username.
@@ -54,7 +59,7 @@ func (h *Home) personPrincipal(p *people.Listed) (Principal, error) {
 		var err error
 		found.Addresses, err = h.Addresses()
 		return found, err
-	case p.Address != "" && (h.knows(p.Person) || shown.ShowAddress):
+	case p.Address != "" && (h.Person.Knows(p.Person) || shown.ShowAddress):
 		address = p.Address
 	case shown.ShowEmail && p.EmailIsHers():
 		address = Address(p.Email)

@@ -280,6 +280,7 @@ func (e *Event) lineFor(guest string) (*ical.Prop, error) {
 	address := guestAddress(guest)
 	line := &ical.Prop{Name: "ATTENDEE", Params: ical.Params{partStat: {NeedsAction}, "RSVP": {"TRUE"}}}
 	switch p := e.who.of(address); {
+	case e.in.home.isAlias(p, address): // it reaches her, and does not tell whose it is
 	case p.isPerson():
 		setParam(line, "CN", strings.ReplaceAll(e.in.home.labelOf(p.owner), `"`, "'"))
 		shown, err := e.in.home.s.addressesOf(&people.Person{ID: p.id, Name: p.owner.Name})

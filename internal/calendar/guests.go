@@ -16,7 +16,7 @@ type Invitee struct {
 	Address, Name string
 	// Member is nil for a room, an outsider, and somebody who is no longer active.
 	Member *people.Person
-	// Outside says that she is reached by mail.
+	// Outside says that she is known by her mail address alone.
 	Outside bool
 }
 
@@ -28,10 +28,11 @@ func (e *Event) Invitees() (all []Invitee) {
 			continue
 		}
 		p := e.who.of(one.Address)
-		if p.isPerson() && p.owner.active() {
+		alias := e.in.home.isAlias(p, one.Address)
+		if p.isPerson() && p.owner.active() && !alias {
 			one.Member = p.owner.person
 		}
-		one.Outside = !p.inside() && isMailable(one.Address)
+		one.Outside = alias || !p.inside() && isMailable(one.Address)
 		all = append(all, one)
 	}
 	return all

@@ -150,7 +150,8 @@ func (s *Service) mailReminder(ctx context.Context, r *dueReminder, subject, whe
 	if r.title == "" {
 		lines = append(lines, "", say(language, phrase.New("cal.reminder.sealed")))
 	}
-	err = s.o.MTA.Notify(ctx, say(language, phrase.New("cal.reminder.sender")), mime.Draft{
+	cause := mta.Cause{Person: r.to.ID, Automatic: true}
+	err = s.o.MTA.NotifyFor(ctx, cause, say(language, phrase.New("cal.reminder.sender")), mime.Draft{
 		To:      []*mail.Address{{Name: r.to.Label(), Address: addresses[0]}},
 		Subject: subject + " – " + when, Text: strings.Join(lines, "\r\n"),
 	}, "event reminder "+r.key)

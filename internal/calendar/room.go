@@ -191,6 +191,7 @@ func (t *step) book(ctx context.Context, h *head, m *message) error {
 func (t *step) tryBooking(ctx context.Context, h *head, old *entry, name string, m *message) (taken bool, err error) {
 	booking := &ical.Object{Calendar: timesOnly(m.event), UID: m.event.UID, Kind: m.event.Kind}
 	organizer := ical.Prop{Name: "ORGANIZER", Value: organizerOf(m.event).Value}
+	reader := &people.Person{Groups: []string{t.owner.ID}} // any member of the room's group
 	var clashing map[*ical.Component]bool
 	if err = ErrNotFound; h.live() && t.owner.active() {
 		clashing, err = t.clashes(ctx, h, name, booking)
@@ -205,7 +206,7 @@ func (t *step) tryBooking(ctx context.Context, h *head, old *entry, name string,
 			}
 			taken = taken || !isCancelled(part)
 			ical.SetText(part, "UID", m.event.UID)
-			ical.SetText(part, "SUMMARY", t.s.called(m.From))
+			ical.SetText(part, "SUMMARY", t.s.called(m.From, reader))
 			part.Props.Set(&organizer)
 			part.Props.Set(&ical.Prop{Name: "ATTENDEE", Value: "mailto:" + m.To, Params: ical.Params{partStat: {status}}})
 		}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -375,8 +376,8 @@ func (a *app) personInvitationsCommand() *cobra.Command {
 }
 
 func (a *app) personRulesCommand() *cobra.Command {
-	var invitations, days int
-	var quota, addressDomain string
+	var invitations, days, auditDays int
+	var quota, groupQuota, addressDomain string
 	var requests, address bool
 	c := &cobra.Command{
 		Use: "rules", Short: "Show or set the rules for invitations, quotas, addresses and retention", Args: exactly(),
@@ -384,6 +385,8 @@ func (a *app) personRulesCommand() *cobra.Command {
 	f := c.Flags()
 	f.IntVar(&invitations, "invitations", 0, "maximum `NUMBER` of open invitations per member")
 	f.StringVar(&quota, "quota", "", "quota of new members, a `SIZE` such as 50GB; 0 for unlimited")
+	f.StringVar(&groupQuota, "group-quota", "", "quota of new groups, a `SIZE`; 0 for that of new members")
+	f.IntVar(&auditDays, "audit-days", 0, "`DAYS` to keep entries of the audit log, at least 30; 0 for ever")
 	f.IntVar(&days, "keep-days", 0, "`DAYS` to keep the data of a closed account")
 	f.BoolVar(&requests, "requests", false, "allow the public to request an account; --requests=false disables it")
 	f.BoolVar(&address, "address", false, "give new members a mail address; --address=false disables it")
@@ -392,6 +395,16 @@ func (a *app) personRulesCommand() *cobra.Command {
 		var ch admin.PeopleRules
 		if f.Changed("invitations") {
 			ch.Invitations = &invitations
+		}
+		if f.Changed("audit-days") {
+			ch.AuditDays = &auditDays
+		}
+		if groupQuota != "" {
+			bytes, err := parseQuota(groupQuota)
+			if err != nil {
+				return err
+			}
+			ch.GroupBytesMax = &bytes
 		}
 		if f.Changed("keep-days") {
 			ch.KeepDays = &days
@@ -423,6 +436,15 @@ func (a *app) personRulesCommand() *cobra.Command {
 			fmt.Fprintf(w, "open invitations of a member\t%d\nroom of a new member\t%s\nkept after somebody left\t%d days\n"+
 				"strangers can ask\t%t\n", *rules.Invitations, roomOf(*rules.BytesMax), *rules.KeepDays, *rules.Requests)
 			fmt.Fprintf(w, "address of a new member\t%s\n", addressRule(rules))
+			if rules.GroupBytesMax == nil || rules.AuditDays == nil {
+				return // an older server
+			}
+			fmt.Fprintf(w, "quota of a new group\t%s\n", roomOf(cmp.Or(*rules.GroupBytesMax, *rules.BytesMax)))
+			retention := "for ever"
+			if *rules.AuditDays > 0 {
+				retention = fmt.Sprint(*rules.AuditDays, " days")
+			}
+			fmt.Fprintf(w, "audit log is kept\t%s\n", retention)
 		})
 	})
 	return c

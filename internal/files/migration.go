@@ -121,7 +121,7 @@ func (f *Files) findOwner(ctx context.Context, name string) (id.Account, audit.E
 }
 
 // Migrate opens the target for an operator, who the caller has checked. Unless dryRun is set, it makes a missing
-// bucket, and records that in the audit log.
+// bucket. Opening or making one is recorded in the audit log.
 func (f *Files) Migrate(ctx context.Context, by people.Actor, to MigrationTarget, dryRun bool) (*Migration, error) {
 	account, entry, err := f.findOwner(ctx, to.Owner)
 	if err != nil {
@@ -134,14 +134,16 @@ func (f *Files) Migrate(ctx context.Context, by people.Actor, to MigrationTarget
 		return nil, err
 	}
 	b, err := f.o.Store.Bucket(ctx, to.Bucket)
+	if err == nil && b.Account == account || errors.Is(err, store.ErrNoBucket) && !dryRun {
+		entry.Action, entry.Detail = audit.FilesImported, to.Bucket
+		if err := f.o.People.AuditLog().RecordAccess(ctx, by, entry); err != nil {
+			return nil, fmt.Errorf("write the audit log: %w", err)
+		}
+	}
 	switch {
 	case errors.Is(err, store.ErrNoBucket) && dryRun:
 		b, err = nil, nil
 	case errors.Is(err, store.ErrNoBucket):
-		entry.Action, entry.Detail = audit.FilesImported, to.Bucket
-		if err := f.o.People.AuditLog().Record(ctx, by, entry); err != nil {
-			return nil, fmt.Errorf("write the audit log: %w", err)
-		}
 		who := &access.Principal{Account: account, CreateBuckets: true}
 		b, err = f.o.Store.CreateBucket(ctx, store.BucketOptions{Name: to.Bucket, Who: who})
 	}

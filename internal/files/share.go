@@ -46,12 +46,12 @@ func (r Recipient) ID() string {
 	return r.Person.ID
 }
 
-// Label is the name to show to people.
-func (r Recipient) Label() string {
+// LabelFor is the name to show to a viewer.
+func (r Recipient) LabelFor(viewer *people.Person) string {
 	if r.Group != nil {
 		return r.Group.Label()
 	}
-	return r.Person.Label()
+	return r.Person.LabelFor(viewer)
 }
 
 // auditEntry describes a change of a share. It does not name the path, which administrators may not see.
@@ -78,6 +78,7 @@ func findRecipient(v catalog.View, g *shareGrant) (r Recipient, err error) {
 // Share is one recipient's access to a file or a folder, as those who manage it see it.
 type Share struct {
 	Recipient
+	Label   string // of the recipient, as far as the viewer may see it
 	Path    string
 	Access  Access
 	Created time.Time
@@ -226,11 +227,11 @@ func (t *Tree) Shares() ([]Share, error) {
 	if !t.Manages() {
 		return nil, ErrDenied
 	}
-	return t.files.SharesIn(t.top)
+	return t.files.SharesIn(t.top, t.person)
 }
 
 // SharesIn is Tree.Shares for a result of TopFolders. The recipients of one path are next to each other.
-func (f *Files) SharesIn(top TopFolder) (all []Share, _ error) {
+func (f *Files) SharesIn(top TopFolder, viewer *people.Person) (all []Share, _ error) {
 	if !top.IsManaged() {
 		return nil, ErrDenied
 	}
@@ -257,7 +258,7 @@ func (f *Files) SharesIn(top TopFolder) (all []Share, _ error) {
 			if err != nil {
 				return nil, err
 			}
-			all = append(all, Share{recipient, s.Path, g.Access, g.Created, owner == ""})
+			all = append(all, Share{recipient, recipient.LabelFor(viewer), s.Path, g.Access, g.Created, owner == ""})
 		}
 	}
 	return all, nil

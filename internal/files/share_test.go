@@ -336,3 +336,18 @@ func TestNothingIsSharedOrNamedBeforeFormatFive(t *testing.T) {
 		}
 	}
 }
+
+func TestSharingDoesNotTellAnUnlistedName(t *testing.T) {
+	w := newWorld(t)
+	eve, _, err := w.o.People.Create(w.Context(), operator, people.NewPerson{Name: "eve", Title: "Evelyne Martin"})
+	w.is(err, nil)
+	w.shareWith(eve, "", ReadAccess)
+	wantLabel := func(want string) {
+		if shares, err := w.tree().Shares(); err != nil || shares[0].Label != want {
+			t.Errorf("got %+v, %v, want %s", shares, err, want)
+		}
+	}
+	wantLabel("eve")
+	w.group("choir", eve)
+	wantLabel("Evelyne Martin")
+}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"grange/internal/cluster/localgroups"
 	"grange/internal/cluster/scrub"
 	"grange/internal/lib/id"
 	"grange/internal/lib/worker"
@@ -79,6 +80,7 @@ func (n *node) tasks() ([]worker.Spec, error) {
 			Name: "trash", Description: "Deletes sites after 30 days in the trash, ended links, and orphaned thumbnails",
 			Step: n.forAllNodes(n.tidyThings), Interval: forgetEvery, Tranquility: 2,
 		},
+		n.purgeTask(),
 		n.mailboxTask(),
 		n.invitationTask(),
 		n.calendarTask(),
@@ -113,6 +115,16 @@ func (n *node) tasks() ([]worker.Spec, error) {
 			Step: n.repair.Load().Step, Interval: repairEvery, Tranquility: 0.2,
 		},
 	), nil
+}
+
+func (n *node) purgeTask() worker.Spec {
+	purger := &localgroups.Purger{
+		Host: n.groups, DB: n.storage.Meta, Erasures: n.people.ErasureProgress, HasSpace: n.storage.Room.HasSpace,
+	}
+	return worker.Spec{
+		Name: "purge", Description: "Removes the old records of erased people from Raft logs and database files",
+		Step: purger.Step, Interval: 2 * tidyEvery, Delay: tidyEvery, Tranquility: 1,
+	}
 }
 
 // garbageStep gives back what was deleted in the groups that this node leads.

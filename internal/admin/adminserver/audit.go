@@ -11,10 +11,11 @@ import (
 	"grange/internal/ops/health"
 )
 
-// runAudited calls the handler of a permitted request. If a signed-in person made the request, and it succeeds, the
-// operation's audit action is written to the audit log.
-func (s *Server) runAudited(rt route, r *http.Request) (any, error) {
-	if rt.Audit == "" || admin.CallerOf(r.Context()) == nil {
+// runAudited calls the handler of a permitted request. If it succeeds, admin.Endpoint.Audit is written to the audit
+// log.
+func (s *Server) runAudited(rt route, r *http.Request, subject audit.Entry) (any, error) {
+	byPerson := rt.Audit != "" && admin.CallerOf(r.Context()) != nil
+	if !byPerson && !changesMemberData(rt, subject) {
 		return rt.handle(r)
 	}
 	// Resolve the node's name first: a removed node has none.
@@ -23,8 +24,12 @@ func (s *Server) runAudited(rt route, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if rt.Audit == "" {
+		s.writeAudit(r, administered(rt.Endpoint, subject))
+		return answer, nil
+	}
 	entry := audit.Entry{
-		Action: rt.Audit,
+		Action: rt.Audit, Person: subject.Person, Group: subject.Group,
 		Name: cmp.Or(node, r.PathValue("cluster"), r.PathValue("bucket"),
 			r.PathValue("host"), r.PathValue("route"), r.PathValue("target")),
 		Detail: cmp.Or(r.PathValue("setting"), r.PathValue("worker")),
@@ -55,9 +60,13 @@ func (s *Server) runAudited(rt route, r *http.Request) (any, error) {
 func (s *Server) writeAudit(r *http.Request, entry audit.Entry) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), requestTimeout)
 	defer cancel()
-	by := operator(r)
-	if err := s.o.People.AuditLog().Record(ctx, by, entry); err != nil {
-		s.log.LogAttrs(ctx, slog.LevelError, "a change is missing in the journal", slog.String("by", by.Name),
+	s.logMissingEntry(r, entry, s.o.People.AuditLog().Record(ctx, operator(r), entry))
+}
+
+func (s *Server) logMissingEntry(r *http.Request, entry audit.Entry, err error) {
+	if err != nil {
+		s.log.LogAttrs(r.Context(), slog.LevelError, "a change is missing in the journal",
+			slog.String("by", operator(r).Name),
 			slog.String("action", string(entry.Action)), slog.String("name", entry.Name), slog.Any("error", err))
 	}
 }

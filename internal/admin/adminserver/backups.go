@@ -25,6 +25,9 @@ type Backups interface {
 func (s *Server) backups() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		j, err := decodeBody[admin.BackupJob](r)
+		if err == nil {
+			err = s.auditBackupJob(r, &j)
+		}
 		if err != nil {
 			s.fail(w, r, err)
 			return

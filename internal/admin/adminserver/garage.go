@@ -21,7 +21,16 @@ func (g garageGate) Allows(r *http.Request, permission access.Action) bool {
 func (garageGate) Actor(r *http.Request) people.Actor { return operator(r) }
 
 // Audit implements garageapi.Gate.
-func (g garageGate) Audit(r *http.Request, entry audit.Entry) { g.server.writeAudit(r, entry) }
+func (g garageGate) Audit(r *http.Request, entry audit.Entry) {
+	subject, _ := g.server.bucketSubject(r.Context(), entry.Name) // a deleted bucket has no owner
+	entry.Person, entry.Group = subject.Person, subject.Group
+	g.server.writeAudit(r, entry)
+}
+
+// AuditAccess implements garageapi.Gate.
+func (g garageGate) AuditAccess(r *http.Request, entry audit.Entry) error {
+	return g.server.auditAccess(r, entry)
+}
 
 // LogChange implements garageapi.Gate.
 func (g garageGate) LogChange(r *http.Request) { g.server.logChange(r) }

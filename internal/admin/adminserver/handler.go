@@ -50,8 +50,8 @@ func handleEmpty(op admin.Operation[admin.NoBody, admin.NoBody], h func(*http.Re
 	return route{Endpoint: op.Endpoint, handle: func(r *http.Request) (any, error) { return nil, h(r) }}
 }
 
-// handleRaw binds a handler that streams its bodies itself. The server only checks the permission: it sets no deadline
-// and writes no audit entry.
+// handleRaw binds a handler that streams its bodies itself. The server sets no deadline, and writes any audit entry
+// before it calls the handler.
 func handleRaw[Req, Resp any](op admin.Operation[Req, Resp], h http.Handler) route {
 	return route{Endpoint: op.Endpoint, raw: h}
 }

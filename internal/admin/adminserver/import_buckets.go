@@ -6,41 +6,14 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"grange/internal/admin"
 	"grange/internal/cluster/catalog"
-	"grange/internal/identity/audit"
 	"grange/internal/store"
 	"grange/internal/store/access"
 	"grange/internal/store/accesslog"
 	"grange/internal/web/site"
 )
-
-const (
-	// transferAuditInterval is how often a node writes to the audit log that a bucket's contents are read, or written.
-	transferAuditInterval = time.Hour
-	// maxAuditedTransfers bounds the memory for that. Beyond it, entries only come more often.
-	maxAuditedTransfers = 4096
-)
-
-// auditedTransfer is one direction of one bucket.
-type auditedTransfer struct {
-	action audit.Action
-	bucket string
-	by     string
-}
-
-// auditTransfer writes the entry for an import or export of a bucket's contents, unless there is a recent one.
-func (s *Server) auditTransfer(r *http.Request, action audit.Action, b *catalog.Bucket) {
-	transfer := auditedTransfer{action, b.Name, operator(r).Name}
-	last, ok := s.auditedTransfers.Get(transfer)
-	if ok && time.Since(last) < transferAuditInterval || b.Name == admin.ImportLedger {
-		return
-	}
-	s.auditedTransfers.Put(transfer, time.Now())
-	s.writeAudit(r, audit.Entry{Action: action, Name: b.Name})
-}
 
 // clientBucket looks up the bucket that the path names, and refuses those of the cluster and its services.
 func (s *Server) clientBucket(r *http.Request) (*catalog.Bucket, error) {

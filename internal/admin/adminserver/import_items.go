@@ -62,7 +62,6 @@ func (s *Server) listBucketItems(r *http.Request) (admin.ItemPage, error) {
 	if b == nil || err != nil {
 		return page, err
 	}
-	s.auditTransfer(r, audit.BucketRead, b)
 	query := r.URL.Query()
 	found, err := s.o.Contents.Items(r.Context(), b,
 		item.Range{Partition: query.Get("partition"), Span: item.Span{From: query.Get("start")}, Limit: itemPageSize},
@@ -109,7 +108,7 @@ func (s *Server) writeItems(r *http.Request, writes admin.ItemWrites) (written a
 	if err != nil {
 		return written, err
 	}
-	s.auditTransfer(r, audit.BucketImported, b)
+	s.auditImport(r, b)
 	for len(writes.Items) > 0 { // each round ends the loop or drops an item
 		change, err := toItemChange(b, writes)
 		if err != nil {

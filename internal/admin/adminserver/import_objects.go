@@ -20,7 +20,6 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/engine"
 	objects "grange/internal/cluster/index/object"
-	"grange/internal/identity/audit"
 	"grange/internal/lib/checksum"
 	"grange/internal/store"
 	"grange/internal/store/kms"
@@ -75,7 +74,6 @@ func (s *Server) listBucketObjects(r *http.Request) (admin.ObjectPage, error) {
 	if err != nil {
 		return admin.ObjectPage{}, err
 	}
-	s.auditTransfer(r, audit.BucketRead, b)
 	listed, err := s.o.Contents.List(r.Context(), b,
 		store.ListOptions{After: r.URL.Query().Get("after"), Max: objectPageSize})
 	page := admin.ObjectPage{Objects: make([]admin.ObjectEntry, len(listed.Entries)), More: listed.Truncated}
@@ -96,7 +94,6 @@ func (s *Server) exportObject(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
-	s.auditTransfer(r, audit.BucketRead, b)
 	o, err := s.o.Contents.Head(r.Context(), b, r.URL.Query().Get("key"), nil)
 	defer o.Close() //nolint:staticcheck // a delete marker comes with an error, and nil may be closed
 	if err == nil {
@@ -197,7 +194,7 @@ func (s *Server) storeImportedObject(r *http.Request) error {
 	if options.Condition, _, err = s.importCondition(r, b, info.Key); err != nil {
 		return err
 	}
-	s.auditTransfer(r, audit.BucketImported, b)
+	s.auditImport(r, b)
 	_, err = s.o.Files.Guard(s.o.Contents).ImportObject(r.Context(), b, options)
 	return err
 }
@@ -300,7 +297,7 @@ func (s *Server) deleteImportedObject(r *http.Request) error {
 	if err != nil || !exists {
 		return transferError(err)
 	}
-	s.auditTransfer(r, audit.BucketImported, b)
+	s.auditImport(r, b)
 	_, err = s.o.Contents.DeleteObject(r.Context(), b,
 		store.DeleteOptions{Key: key, Condition: condition, Owner: b.Account})
 	return transferError(err)

@@ -13,6 +13,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
+	"grange/internal/lib/id"
 )
 
 // People is what the API needs of a *people.People.
@@ -57,6 +58,7 @@ type People interface {
 	SetRules(ctx context.Context, by people.Actor, change func(*people.Rules)) (people.Rules, error)
 	SetAssociationKey(ctx context.Context, by people.Actor) (string, error)
 	AuditLog() *audit.Log
+	AuditSubject(ctx context.Context, account id.Account) (audit.Entry, error)
 }
 
 // operator is who made a request: a signed-in person, or else the holder of the admin token.
@@ -406,7 +408,8 @@ func (s *Server) revokePersonInvitation(r *http.Request) error {
 func toPeopleRules(r people.Rules) admin.PeopleRules {
 	return admin.PeopleRules{
 		Invitations: &r.Invitations, BytesMax: &r.BytesMax, KeepDays: &r.KeepDays, Requests: &r.Requests,
-		Address: new(!r.NoAddress), AddressDomain: &r.AddressDomain,
+		Address: new(!r.NoAddress), AddressDomain: &r.AddressDomain, GroupBytesMax: &r.GroupBytesMax,
+		AuditDays: &r.AuditDays,
 	}
 }
 
@@ -426,6 +429,8 @@ func (s *Server) changePeopleRules(r *http.Request, ch admin.PeopleRules) (admin
 	rules, err := s.o.People.SetRules(r.Context(), operator(r), func(now *people.Rules) {
 		setIf(&now.Invitations, ch.Invitations)
 		setIf(&now.BytesMax, ch.BytesMax)
+		setIf(&now.GroupBytesMax, ch.GroupBytesMax)
+		setIf(&now.AuditDays, ch.AuditDays)
 		setIf(&now.KeepDays, ch.KeepDays)
 		setIf(&now.Requests, ch.Requests)
 		setIf(&now.AddressDomain, ch.AddressDomain)

@@ -26,7 +26,6 @@ import (
 	"grange/internal/files"
 	"grange/internal/lib/admission"
 	"grange/internal/lib/id"
-	"grange/internal/lib/lru"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/spool"
 	"grange/internal/lib/textfile"
@@ -183,8 +182,6 @@ type Server struct {
 	token  [sha256.Size]byte // its hash: comparing hashes tells nothing of the token's length
 	mux    *http.ServeMux
 	garage *garageapi.API // nil: it is not served
-	// auditedTransfers has the time of the last audit entry for each bucket that is imported or exported.
-	auditedTransfers lru.Cache[auditedTransfer, time.Time]
 }
 
 // New makes the API. It panics when the token is empty, because that would let everybody in.
@@ -193,7 +190,6 @@ func New(o Options) *Server {
 		panic("admin: empty token")
 	}
 	s := &Server{o: o, log: o.Logger, token: sha256.Sum256([]byte(o.Token)), mux: http.NewServeMux()}
-	s.auditedTransfers.MaxCost = maxAuditedTransfers
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
@@ -299,6 +295,11 @@ func (s *Server) guard(rt route) http.Handler {
 		if rt.Permission != access.AdminReadHealth { // which anyone may
 			admission.Permit(r.Context())
 		}
+		subject, err := s.auditBefore(rt, r)
+		if err != nil {
+			s.fail(w, r, err)
+			return
+		}
 		if rt.raw != nil {
 			rt.raw.ServeHTTP(w, r)
 			return
@@ -308,7 +309,7 @@ func (s *Server) guard(rt route) http.Handler {
 			defer cancel()
 			r = r.WithContext(ctx)
 		}
-		answer, err := s.runAudited(rt, r)
+		answer, err := s.runAudited(rt, r, subject)
 		s.answer(w, r, answer, err)
 	})
 }

@@ -67,6 +67,9 @@ func (s *Server) createSite(r *http.Request, n admin.NewSite) (admin.Site, error
 	if _, err := s.o.Sites.CreateWithDomains(r.Context(), siteRequester(r), n.Name, a.ID, n.Domains...); err != nil {
 		return admin.Site{}, err
 	}
+	if subject, _ := s.bucketSubject(r.Context(), n.Name); isOfMember(subject) { // it may have been a private folder
+		s.writeAudit(r, administered(admin.OpCreateSite.Endpoint, subject))
+	}
 	return s.siteNow(r.Context(), n.Name)
 }
 

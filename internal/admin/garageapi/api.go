@@ -53,8 +53,10 @@ type Gate interface {
 	// Allows tells whether the sender of a request has a permission.
 	Allows(r *http.Request, permission access.Action) bool
 	Actor(r *http.Request) people.Actor
-	// Audit records a change that has been made.
+	// Audit records a change that has been made to the bucket entry.Name.
 	Audit(r *http.Request, entry audit.Entry)
+	// AuditAccess records a read before it happens. After an error it must not happen.
+	AuditAccess(r *http.Request, entry audit.Entry) error
 	// LogChange logs a successful request that was no read.
 	LogChange(r *http.Request)
 	// Explain turns a failure into what a client may see of it, and logs an internal one.

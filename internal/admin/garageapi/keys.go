@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/audit"
 	"grange/internal/store/access"
 )
 
@@ -158,7 +159,27 @@ func (a *API) getKey(r *http.Request) (_ any, err error) {
 			return nil, err
 		}
 	}
+	if showSecret {
+		if err := a.auditSecret(r, keyID); err != nil {
+			return nil, err
+		}
+	}
 	return a.describeKey(r.Context(), keyID, showSecret)
+}
+
+// auditSecret records that the secret of a key is read. Any key may have been granted a member's bucket.
+func (a *API) auditSecret(r *http.Request, keyID string) error {
+	k, err := a.readKey(r.Context(), keyID)
+	if err != nil {
+		return err
+	}
+	entry, err := a.People.AuditSubject(r.Context(), k.Account)
+	if err != nil {
+		return fmt.Errorf("find the owner of key %s: %w", k.ID, err)
+	}
+	entry.Action = audit.SecretKeyRead
+	entry.Detail = k.ID
+	return a.gate.AuditAccess(r, entry)
 }
 
 // searchKey finds the only key whose ID begins with the pattern, or whose name it is. Letter case is ignored.

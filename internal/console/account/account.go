@@ -35,7 +35,8 @@ func askEmailConfirmation(c *request) error {
 			return err
 		}
 		say := c.Language.Say
-		return c.mailLink(p.Email, say("email.confirm.subject"), say("email.confirm.text", p.Name), "/account?proof="+proof)
+		return c.mailLink(p, p.Email, say("email.confirm.subject"), say("email.confirm.text", p.Name),
+			"/account?proof="+proof)
 	})
 	if err != nil {
 		return err

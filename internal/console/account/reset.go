@@ -49,8 +49,8 @@ func askResetProof(c *request) error {
 		if !errors.Is(err, mta.ErrNotFound) {
 			return cmp.Or(err, error(shell.FormError("reset.elsewhere")))
 		}
-		return c.mailLink(address, c.Language.Say("reset.subject"), c.Language.Say("reset.proof", c.Person().Name),
-			resetPath+"?proof="+proof)
+		return c.mailLink(c.Person(), address, c.Language.Say("reset.subject"),
+			c.Language.Say("reset.proof", c.Person().Name), resetPath+"?proof="+proof)
 	})
 	if err != nil {
 		return err
@@ -74,7 +74,7 @@ func mailResetLink(c *request) error {
 			return err
 		}
 		l := cmp.Or(c.Languages.Find(p.Language), c.Language)
-		return c.mailLink(p.Reset.Address, l.Say("reset.subject"), l.Say("reset.link", p.Name), "/recover/"+code)
+		return c.mailLink(nil, p.Reset.Address, l.Say("reset.subject"), l.Say("reset.link", p.Name), "/recover/"+code)
 	})
 	if err != nil && !errors.Is(err, people.ErrNotFound) {
 		return err
@@ -82,11 +82,18 @@ func mailResetLink(c *request) error {
 	return c.Done("reset-sent", "/login")
 }
 
-// mailLink writes from a domain of the association.
-func (c *request) mailLink(to, subject, text, path string) error {
-	err := c.app.MTA.Notify(c.Ctx, c.Association, message.Draft{
-		To: []*mail.Address{{Address: to}}, Subject: subject, Text: text + "\n\n" + c.BaseURL + path,
-	}, "")
+// mailLink writes from a domain of the association, within the limits of the member who asks; nil: anybody may ask.
+func (c *request) mailLink(by *people.Person, to, subject, text, path string) error {
+	draft := message.Draft{To: []*mail.Address{{Address: to}}, Subject: subject, Text: text + "\n\n" + c.BaseURL + path}
+	var err error
+	if by != nil {
+		err = c.app.MTA.NotifyFor(c.Ctx, mta.Cause{Person: by.ID}, c.Association, draft, "")
+	} else {
+		err = c.app.MTA.Notify(c.Ctx, c.Association, draft, "")
+	}
+	if errors.Is(err, mta.ErrLimit) || errors.Is(err, mta.ErrStopped) {
+		return mta.UserError(err)
+	}
 	if errors.Is(err, mta.ErrNoOwnDomain) {
 		return shell.FormError("reset.no-domain")
 	}

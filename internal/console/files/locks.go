@@ -22,7 +22,7 @@ func (c *request) findLocks(at *spaces.Location) error {
 		held := spaces.HeldLock{Lock: l, Holder: "?"}
 		held.Breakable = at.Tree.Manages() || c.Person() != nil && l.Person == c.Person().ID
 		if p, err := c.People.Person(c.Ctx, l.Person); err == nil {
-			held.Holder = p.Label()
+			held.Holder = p.LabelFor(c.Person())
 		} else if !errors.Is(err, people.ErrNotFound) {
 			return err
 		}

@@ -175,7 +175,7 @@ func showSharedByMe(c *request) error {
 		if top.Access != files.ManageAccess {
 			continue
 		}
-		shares, err := c.app.Spaces.Files.SharesIn(top)
+		shares, err := c.app.Spaces.Files.SharesIn(top, c.Person())
 		if err != nil {
 			return err
 		}
@@ -184,7 +184,7 @@ func showSharedByMe(c *request) error {
 				all = append(all, ownShare{Location: &spaces.Location{Base: "/files/" + top.ID, Top: top.Name, Path: s.Path}})
 			}
 			last := &all[len(all)-1]
-			label := s.Label()
+			label := s.Label
 			if s.Access == files.WriteAccess {
 				label += " (" + strings.ToLower(c.Language.Say("access.write")) + ")"
 			}

@@ -16,6 +16,7 @@ import (
 	"grange/internal/identity/people"
 	"grange/internal/lib/panics"
 	"grange/internal/mail/message"
+	"grange/internal/mail/mta"
 )
 
 const (
@@ -94,7 +95,7 @@ func (c *request) mailShare(to *people.Person, at *spaces.Location, folderID str
 		"\n\n" + l.Say("sharing.mail.where")
 	once := fmt.Sprintf("share/%d/%x/%s/%s", at.Tree.Bucket.ID, sha256.Sum224([]byte(at.Path)), to.ID,
 		c.Now().UTC().Format(time.DateOnly))
-	return c.app.MTA.Notify(c.Ctx, c.Association, message.Draft{
+	return c.app.MTA.NotifyFor(c.Ctx, mta.Cause{Person: c.Person().ID}, c.Association, message.Draft{
 		To:      []*mail.Address{{Name: to.Label(), Address: address}},
 		Subject: l.Say("sharing.mail.subject", sender, at.Name()), Text: text,
 	}, once)

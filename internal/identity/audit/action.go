@@ -173,3 +173,16 @@ const (
 
 // BackupRestored is the action of a restore in the audit log.
 const BackupRestored Action = "backup restored"
+
+// How administrators reach members' data and secrets.
+const (
+	PersonExported  Action = "person exported"
+	SecretKeyRead   Action = "secret key read"
+	CalendarsListed Action = "calendars listed"
+	MailTraced      Action = "mail traced"
+	ListRead        Action = "list messages read"
+	BackupRequested Action = "backup requested"
+	BucketRestored  Action = "bucket restored"
+	// Administered is any other change of a member's bucket, site or account. The detail names the admin operation.
+	Administered Action = "administered"
+)

@@ -1,4 +1,5 @@
-// Package audit is the cluster's audit log: who granted, revoked or changed what. Entries are only ever added.
+// Package audit is the cluster's audit log: who granted, revoked or changed what. An entry changes only when
+// somebody whom it concerns is erased ([Log.Redact]), and ends only by the retention ([Log.Expire]).
 //
 // An entry is first written as a catalog setting, "secret/journal/ID", so that it can commit in the same command as the
 // change that it records ([Entry.Pending]). [Log.Flush] later moves such pending entries to items of the partition
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/lib/lru"
 	"grange/internal/store"
 	"grange/internal/store/db"
 )
@@ -24,6 +26,8 @@ const (
 	// SettingPrefix begins the names of the catalog settings that hold pending entries.
 	SettingPrefix = "secret/journal/"
 	partitionKey  = "journal"
+	// maxAccesses bounds the memory of RecordAccess. Beyond it, entries only come more often.
+	maxAccesses = 4096
 )
 
 var (
@@ -59,30 +63,54 @@ func (e Entry) Pending(by Actor, now time.Time, position int) catalog.SettingCha
 	e.ID = fmt.Sprintf("%03d%s", position, strings.ToLower(rand.Text()))
 	e.Time = now.UTC().Truncate(time.Second)
 	e.By = by
-	return catalog.SettingChange{Name: SettingPrefix + e.ID, Value: db.Encode(&e)}
+	return pendingSetting.Overwrite(e.ID, &e)
 }
 
-// Options are the parts of a Log. All are needed.
+// Options are the parts of a Log. All but ErasedName are needed.
 type Options struct {
 	Store   *store.Store
 	Catalog *catalog.Client
 	// Bucket names the system bucket that holds flushed entries.
 	Bucket string
 	Now    func() time.Time
+	// ErasedName returns the login name of an erased person, and "" for any other id.
+	ErasedName func(personID string) string
 }
 
 // Log reads and writes the audit log. It is safe for concurrent use.
-type Log struct{ o Options }
+type Log struct {
+	o        Options
+	accesses lru.Cache[Entry, time.Time] // when RecordAccess last wrote each
+}
 
 // NewLog returns the audit log of a cluster.
-func NewLog(o Options) *Log { return &Log{o} }
+func NewLog(o Options) *Log {
+	if o.ErasedName == nil {
+		o.ErasedName = func(string) string { return "" }
+	}
+	return &Log{o: o, accesses: lru.Cache[Entry, time.Time]{MaxCost: maxAccesses}}
+}
 
 // Record adds an entry in a command of its own. A change to the catalog should carry [Entry.Pending] instead, so that
 // it is never there without its entry.
 func (l *Log) Record(ctx context.Context, by Actor, entry Entry) error {
-	if _, err := l.o.Catalog.SetSetting(ctx, entry.Pending(by, l.o.Now(), 0)); err != nil {
+	if err := db.WriteSetting(ctx, l.o.Catalog, entry.Pending(by, l.o.Now(), 0)); err != nil {
 		return fmt.Errorf("record %q in the audit log: %w", entry.Action, err)
 	}
+	return nil
+}
+
+// RecordAccess is Record for something that takes many requests, such as reading a bucket. Each node writes the same
+// entry of the same actor once an hour.
+func (l *Log) RecordAccess(ctx context.Context, by Actor, entry Entry) error {
+	entry.By = Actor{Person: by.Person, Name: by.Name}
+	if last, ok := l.accesses.Get(entry); ok && time.Since(last) < time.Hour {
+		return nil
+	}
+	if err := l.Record(ctx, by, entry); err != nil {
+		return err
+	}
+	l.accesses.Put(entry, time.Now())
 	return nil
 }
 
@@ -114,6 +142,10 @@ func (e *Entry) orderKey(offset, revision uint64) string {
 // Flush moves the pending entries out of the catalog, if there are at least minEntries. Several nodes may do so at
 // once.
 func (l *Log) Flush(ctx context.Context, minEntries int) error {
+	return l.flush(ctx, minEntries, func(e *Entry) { e.redactPeople(l.o.ErasedName) })
+}
+
+func (l *Log) flush(ctx context.Context, minEntries int, edit func(*Entry)) error {
 	v := l.o.Catalog.View()
 	pending, err := pendingSetting.List(v)
 	if err != nil || len(pending) < max(minEntries, 1) {
@@ -130,6 +162,7 @@ func (l *Log) Flush(ctx context.Context, minEntries int) error {
 	return pendingSetting.Drain(ctx, l.o.Catalog, v, func(row db.Row[Entry]) error {
 		key := row.Value.orderKey(offset, row.Revision)
 		row.Value.Key = "" // the item's key has it
+		edit(row.Value)
 		if err := flushedTable.Create(ctx, flushed, key, row.Value); err != nil && !errors.Is(err, db.ErrExists) {
 			return fmt.Errorf("store entry %s: %w", row.Key, err)
 		}
@@ -163,6 +196,7 @@ func (l *Log) Read(ctx context.Context, from, personID string, limit int) (page 
 	found := make(map[string]*Entry)
 	for key, p := range pending {
 		if isWanted(p.Value) && (from == "" || key < from) {
+			p.Value.redactPeople(l.o.ErasedName)
 			found[key] = p.Value
 		}
 	}

@@ -52,7 +52,7 @@ func (l *Log) Pin(ctx context.Context) error {
 		}
 		row.Value.Key = key
 		change := pendingSetting.Change(row.Key, row.Value, row.Revision)
-		if _, err := l.o.Catalog.SetSetting(ctx, change); err != nil && !db.IsConflict(err) {
+		if err := db.WriteSetting(ctx, l.o.Catalog, change); err != nil && !db.IsConflict(err) {
 			return fmt.Errorf("pin entry %s: %w", row.Key, err)
 		}
 	}
@@ -78,7 +78,7 @@ func (r *Restore) Scan(s *catalog.Setting) error {
 // Offset is the setting that places the restored cluster's entries behind those of the backup.
 func (r *Restore) Offset() catalog.SettingChange {
 	offset := journalOffset{Revisions: r.offset + revisionsPerRestore}
-	return catalog.SettingChange{Name: offsetSetting.Prefix, Value: db.Encode(&offset)}
+	return offsetSetting.Overwrite("", &offset)
 }
 
 // Adapt returns the value to restore for a setting of the backup.

@@ -7,6 +7,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
+	"grange/internal/lib/id"
 )
 
 // AuditLog returns the cluster's audit log, which shares the bucket of people.
@@ -23,7 +24,8 @@ func (e *edit) note(entry audit.Entry) {
 // Tidy moves entries of the audit log out of the catalog, forgets old invitations and requests, erases those who left
 // long ago, and gives keys to those who have none. One node does it from time to time; two do no harm.
 func (s *People) Tidy(ctx context.Context) error {
-	return errors.Join(s.deleteExpired(ctx), s.resumeGroupErasures(ctx), s.flushAuditLog(ctx), s.escrowMissingKeys(ctx))
+	return errors.Join(s.deleteExpired(ctx), s.resumeGroupErasures(ctx), s.redactEarlierErasures(ctx),
+		s.flushAuditLog(ctx), s.escrowMissingKeys(ctx))
 }
 
 func (s *People) flushAuditLog(ctx context.Context) error {
@@ -35,4 +37,18 @@ func (s *People) flushAuditLog(ctx context.Context) error {
 		return fmt.Errorf("flush the audit log: %w", err)
 	}
 	return nil
+}
+
+// AuditSubject returns an entry about the person or group that has an account. Both ids are empty if there is neither.
+func (s *People) AuditSubject(ctx context.Context, account id.Account) (audit.Entry, error) {
+	v, err := s.o.Catalog.Read(ctx)
+	if err != nil {
+		return audit.Entry{}, err
+	}
+	a, err := v.Account(account)
+	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
+		return audit.Entry{}, err
+	}
+	whose, err := s.ownerOfAccount(ctx, v, a)
+	return audit.Entry{Person: whose.Person, Group: whose.Group, Name: a.Name}, err
 }

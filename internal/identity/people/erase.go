@@ -34,6 +34,9 @@ func (s *People) Erase(ctx context.Context, by Actor, personID string) error {
 	if err != nil {
 		return err
 	}
+	if err := s.redactAuditLog(ctx); err != nil { // while her buckets still tell their names
+		return err
+	}
 	return s.finishErasure(ctx, by, p)
 }
 

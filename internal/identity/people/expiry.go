@@ -18,7 +18,7 @@ func (s *People) deleteExpired(ctx context.Context) error {
 		return nil
 	}
 	return errors.Join(s.eraseLate(ctx, now), s.forgetInvitations(ctx, now), s.forgetTickets(ctx),
-		s.forgetRequests(ctx, now))
+		s.forgetRequests(ctx, now), s.expireAuditLog(ctx, now))
 }
 
 // eraseLate erases those whose time is over, and resumes erasures that were interrupted.
@@ -51,4 +51,12 @@ func (s *People) redateDeparture(ctx context.Context, personID string) error {
 		return nil
 	})
 	return err
+}
+
+func (s *People) expireAuditLog(ctx context.Context, now time.Time) error {
+	r, _, err := rules(s.o.Catalog.View())
+	if err != nil || r.AuditDays == 0 {
+		return err
+	}
+	return s.auditLog.Expire(ctx, now, time.Duration(r.AuditDays)*24*time.Hour)
 }

@@ -1,6 +1,7 @@
 package people
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -22,7 +23,8 @@ type NewGroup struct {
 	// Account: the group owns things of its own.
 	Account bool
 
-	number uint32 // 0: the next one
+	bytesMax int64  // the quota of its account; 0: none
+	number   uint32 // 0: the next one
 }
 
 // CreateGroup makes a group without members.
@@ -32,6 +34,11 @@ func (s *People) CreateGroup(ctx context.Context, by Actor, n NewGroup) (g *Grou
 		if g, err = e.group(groupID); err == nil {
 			return nil // it was made, and nobody was told
 		}
+		r, _, err := rules(e.View)
+		if err != nil {
+			return err
+		}
+		n.bytesMax = cmp.Or(r.GroupBytesMax, r.BytesMax)
 		g, err = e.createGroup(groupID, n)
 		return err
 	})
@@ -47,7 +54,7 @@ func (e *edit) createGroup(groupID string, n NewGroup) (*Group, error) {
 		return nil, err
 	}
 	if n.Account {
-		if err := e.newAccount(&g.Account, n.Name, n.Title, 0); err != nil {
+		if err := e.newAccount(&g.Account, n.Name, n.Title, n.bytesMax); err != nil {
 			return nil, err
 		}
 	}

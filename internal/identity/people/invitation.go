@@ -68,7 +68,14 @@ type Rules struct {
 	NoAddress bool `json:"no_address,omitempty"`
 	// AddressDomain is the domain of their addresses; "": the association's oldest mail domain. Needs format 5.
 	AddressDomain string `json:"address_domain,omitempty"`
+	// GroupBytesMax is how much a new group may store; 0: as much as a new member. Needs format 6.
+	GroupBytesMax int64 `json:"group_bytes_max,omitempty"`
+	// AuditDays is how long entries of the audit log are kept; 0: for ever. Needs format 6.
+	AuditDays int `json:"audit_days,omitempty"`
 }
+
+// The bounds of Rules.AuditDays. The lower one keeps an administrator from removing the record of what she just did.
+const minAuditDays, maxAuditDays = 30, 36500
 
 // DefaultRules hold until somebody sets others.
 var DefaultRules = Rules{Invitations: 5, KeepDays: 30}
@@ -105,11 +112,17 @@ func (s *People) SetRules(ctx context.Context, by Actor, change func(*Rules)) (n
 			return err
 		}
 		change(&r)
-		if r.Invitations < 0 || r.BytesMax < 0 || r.KeepDays < 1 {
+		if r.Invitations < 0 || r.BytesMax < 0 || r.GroupBytesMax < 0 || r.KeepDays < 1 {
 			return refuse(TextInvalid, "numbers of invitations, bytes and days are not negative, and a day is the least")
 		}
 		if (r.NoAddress || r.AddressDomain != "") && !hasFormat(e.View, format.Five) {
 			return fmt.Errorf("set the rule for the addresses of new members: %w", format.ErrNotYet)
+		}
+		if r.AuditDays != 0 && (r.AuditDays < minAuditDays || r.AuditDays > maxAuditDays) {
+			return refuse(TextInvalid, "the audit log is kept for %d to %d days, or with 0 for ever", minAuditDays, maxAuditDays)
+		}
+		if (r.GroupBytesMax != 0 || r.AuditDays != 0) && !hasFormat(e.View, format.Six) {
+			return fmt.Errorf("set the quota of new groups or the retention of the audit log: %w", format.ErrNotYet)
 		}
 		e.write(rulesSetting.Change("", &r, revision))
 		e.note(audit.Entry{Action: audit.RulesChanged})

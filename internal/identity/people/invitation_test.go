@@ -82,3 +82,16 @@ func TestMembersInviteWithinTheRules(t *testing.T) {
 		t.Errorf("to a group that she looks after: %v", err)
 	}
 }
+
+func TestNewGroupGetsTheDefaultQuota(t *testing.T) {
+	w, ctx := newWorld(t), t.Context()
+	for name, c := range map[string]struct{ rule, want int64 }{"choir": {0, 5}, "board": {9, 9}} {
+		_, err := w.SetRules(ctx, operator, func(r *people.Rules) { r.BytesMax, r.GroupBytesMax = 5, c.rule })
+		w.must(err)
+		g, err := w.CreateGroup(ctx, operator, people.NewGroup{Name: name, Account: true})
+		w.must(err)
+		if a, err := w.parts.Catalog.View().Account(g.Account); a.BytesMax != c.want {
+			t.Errorf("%s may store %d, want %d: %v", name, a.BytesMax, c.want, err)
+		}
+	}
+}

@@ -47,6 +47,7 @@ type People struct {
 	kinds     atomic.Pointer[userdata.Kinds]
 	outage    *outageLogins
 	auditLog  *audit.Log
+	redacted  atomic.Int64 // the ErasureProgress at which this process last redacted the audit log
 
 	keyUses           lru.Cache[keyUse, time.Time] // when each was last written to the audit log
 	oldDirectoryBinds chan struct{}                // one element for each that is under way
@@ -55,7 +56,9 @@ type People struct {
 // New needs all options.
 func New(o Options) *People {
 	s := &People{o: o, throttle: newLoginThrottle(o.Now), changing: make(chan struct{}, 1)}
-	s.auditLog = audit.NewLog(audit.Options{Store: o.Store, Catalog: o.Catalog, Bucket: Bucket, Now: o.Now})
+	s.auditLog = audit.NewLog(audit.Options{
+		Store: o.Store, Catalog: o.Catalog, Bucket: Bucket, Now: o.Now, ErasedName: s.erasedName,
+	})
 	s.keyUses.MaxCost = maxKeyUses
 	s.oldDirectoryBinds = make(chan struct{}, maxOldDirectoryBinds)
 	s.outage = newOutageLogins(o.Now())

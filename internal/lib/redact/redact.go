@@ -51,3 +51,18 @@ func Values(message string, secrets []string) string {
 	}
 	return message
 }
+
+// minKeyBytes is the length from which a label of a block list's name is taken for a subscriber's key.
+const minKeyBytes = 12
+
+// BlockList masks the key in the name of a DNS block list, such as KEY.zen.dq.spamhaus.net or
+// KEY.combined.mail.abusix.zone.
+func BlockList(name string) string {
+	labels := strings.Split(name, ".")
+	for i, label := range labels[:max(0, len(labels)-2)] {
+		if len(label) >= minKeyBytes || i < len(labels)-4 {
+			labels[i] = Mask
+		}
+	}
+	return strings.Join(labels, ".")
+}

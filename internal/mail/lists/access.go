@@ -21,6 +21,8 @@ type Caller struct {
 
 	actor    people.Actor
 	operator bool
+	// asMember leaves out the rights of an administrator.
+	asMember bool
 }
 
 // As returns the Caller for an authenticated actor: a person, or the operator if the actor has no person.
@@ -58,7 +60,7 @@ func (c Caller) roles(v catalog.View, s *Settings) (Access, error) {
 		return h.Person == p.ID || h.Group != "" && p.Belongs(h.Group) ||
 			p.EmailIsHers() && strings.EqualFold(h.Address, p.Email)
 	}
-	a := Access{Administer: p.IsAdministrator()}
+	a := Access{Administer: p.IsAdministrator() && !c.asMember}
 	a.Own = a.Administer || slices.ContainsFunc(s.Owners, isCaller)
 	a.Moderate = a.Own || slices.ContainsFunc(s.Moderators, isCaller)
 	return a, nil

@@ -36,7 +36,7 @@ type Month struct {
 
 // Months returns the months that have messages, the latest first.
 func (s *Service) Months(ctx context.Context, c Caller, list string) (months []Month, err error) {
-	l, err := s.openFor(ctx, c, list, readsArchive)
+	l, err := s.openMessages(ctx, c, list, readsArchive)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func (s *Service) Months(ctx context.Context, c Caller, list string) (months []M
 
 // Threads returns up to 5,000 threads of a month, the latest activity first.
 func (s *Service) Threads(ctx context.Context, c Caller, list, month string) ([]*Thread, error) {
-	l, err := s.openFor(ctx, c, list, readsArchive)
+	l, err := s.openMessages(ctx, c, list, readsArchive)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func values[T any](ctx context.Context, t db.Table[T], from db.Source, q db.Quer
 
 // ThreadMessages returns up to 1,000 messages of a thread, of all months, the oldest first.
 func (s *Service) ThreadMessages(ctx context.Context, c Caller, list, thread string) ([]*ArchivedMessage, error) {
-	l, err := s.openFor(ctx, c, list, readsArchive)
+	l, err := s.openMessages(ctx, c, list, readsArchive)
 	if err != nil || len(thread) != macLength {
 		return nil, cmp.Or(err, ErrNotFound)
 	}
@@ -96,7 +96,7 @@ func (l *openList) archived(ctx context.Context, id string) (*ArchivedMessage, e
 
 // OpenArchived returns a message of the archive with its content, which the caller closes.
 func (s *Service) OpenArchived(ctx context.Context, c Caller, list, id string) (*ArchivedMessage, *spool.File, error) {
-	l, err := s.openFor(ctx, c, list, readsArchive)
+	l, err := s.openMessages(ctx, c, list, readsArchive)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -118,7 +118,7 @@ const maxPositionBytes = 64
 
 // ArchivedMessages returns up to 1,000 messages behind a position, the oldest first. The first position is "".
 func (s *Service) ArchivedMessages(ctx context.Context, c Caller, list, after string) (page ArchivePage, err error) {
-	l, err := s.openFor(ctx, c, list, readsArchive)
+	l, err := s.openMessages(ctx, c, list, readsArchive)
 	if err != nil || len(after) > maxPositionBytes {
 		return page, cmp.Or(err, ErrNotFound)
 	}
@@ -129,7 +129,7 @@ func (s *Service) ArchivedMessages(ctx context.Context, c Caller, list, after st
 // beginning of a word in their subject, author's name, text or attachment names. Case and accents do not matter. One
 // call looks at 5,000 messages at most, so a page that has a Next may be short or empty.
 func (s *Service) Search(ctx context.Context, c Caller, list, query, after string) (page ArchivePage, err error) {
-	l, err := s.openFor(ctx, c, list, readsArchive)
+	l, err := s.openMessages(ctx, c, list, readsArchive)
 	if err != nil || len(after) > maxPositionBytes {
 		return page, cmp.Or(err, ErrNotFound)
 	}

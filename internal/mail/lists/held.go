@@ -214,7 +214,7 @@ func (s *Service) ModerationTarget(ctx context.Context, token string) (list, id 
 
 // openHeld finds a held message for a moderator, or for the holder of its token, whom it then names in the caller.
 func (s *Service) openHeld(ctx context.Context, c *Caller, list, id string) (*openList, *HeldMessage, error) {
-	l, err := s.openFor(ctx, *c, list, moderates)
+	l, err := s.openMessages(ctx, *c, list, moderates)
 	if (errors.Is(err, ErrDenied) || errors.Is(err, ErrNotFound)) && id != "" && tokenKey(c.Token) == id {
 		l, err = s.open(ctx, list)
 		if err != nil {
@@ -238,7 +238,7 @@ func (s *Service) openHeld(ctx context.Context, c *Caller, list, id string) (*op
 
 // Held returns the messages that wait, the oldest first, for a moderator.
 func (s *Service) Held(ctx context.Context, c Caller, list string) ([]*HeldMessage, error) {
-	l, err := s.openFor(ctx, c, list, moderates)
+	l, err := s.openMessages(ctx, c, list, moderates)
 	if err != nil {
 		return nil, err
 	}

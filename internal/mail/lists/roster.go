@@ -40,6 +40,8 @@ type Subscriber struct {
 	Name    string `json:"name,omitempty"`
 	Status  Status `json:"status"`
 	Digest  bool   `json:"digest,omitempty"`
+	// Alias is the address by which a person was subscribed, unless it is her main one. It needs format 6.
+	Alias string `json:"alias,omitempty"`
 	// Follows says that the subscription comes from the list's group or the register, and ends with that membership.
 	Follows bool      `json:"follows,omitempty"`
 	Since   time.Time `json:"since,omitzero"`
@@ -83,7 +85,7 @@ func (s *Subscriber) hasAddress(address string) bool {
 
 // addresses are all by which the subscriber is known. Some may be empty.
 func (s *Subscriber) addresses() []string {
-	return append([]string{s.Address, s.contact}, s.aliases...)
+	return append([]string{s.Address, s.contact, s.Alias}, s.aliases...)
 }
 
 // row returns what is stored of a subscriber. An opt-out keeps no address.

@@ -295,6 +295,9 @@ func (s *Service) Update(ctx context.Context, c Caller, address string, change f
 		if err := change(&l.Settings); err != nil {
 			return err
 		}
+		if err := refuseAliases(e.View, &l.Settings); err != nil && !a.Administer {
+			return err
+		}
 		if err := s.checkSettings(e.View, &l.Settings, &before); err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode"
 
+	"grange/internal/lib/format"
 	"grange/internal/lib/phrase"
 	"grange/internal/mail/mta"
 	"grange/internal/store/db"
@@ -25,6 +26,9 @@ func (s *Service) Subscribers(ctx context.Context, c Caller, list string) ([]*Su
 		return nil, err
 	}
 	all = all.where(func(s *Subscriber) bool { return !s.gone() })
+	if err := l.withholdNames(c, all); err != nil {
+		return nil, err
+	}
 	slices.SortStableFunc(all, func(a, b *Subscriber) int {
 		return strings.Compare(strings.ToLower(a.Address), strings.ToLower(b.Address))
 	})
@@ -132,7 +136,11 @@ func (l *openList) newSubscriber(text, name string) (*Subscriber, error) {
 	}
 	s := &Subscriber{Person: personID, Address: address, Name: clip(name, 100), Status: Active, Since: l.now()}
 	s.Key = l.keyOf(s.identity())
-	return s, nil
+	alias, err := isAlias(l.view, address)
+	if alias && l.s.o.People.HasFormat(format.Six) {
+		s.Alias = address
+	}
+	return s, err
 }
 
 // clip makes untrusted text one printable line of at most maxRunes.

@@ -369,14 +369,15 @@ func (l *checklist) addExit(ip netip.Addr, ours bool) {
 		return name == c.Subject || name != "" && !ours, err
 	})
 	for _, list := range l.o.BlockLists {
-		text := phrase.New("mail-check.listed", ip.String(), list)
-		l.add(list+" "+ip.String(), Wrong, text, func(ctx context.Context, c *Check) (bool, error) {
+		shown := resolver.ListName(list)
+		text := phrase.New("mail-check.listed", ip.String(), shown)
+		l.add(shown+" "+ip.String(), Wrong, text, func(ctx context.Context, c *Check) (bool, error) {
 			if listed, err := l.dns.Listed(ctx, list, ip); listed || err != nil {
 				return false, err
 			}
 			// A list that is misspelt, closed or deaf to our resolver names nobody, not even this address (RFC 5782, 5).
 			works, err := l.dns.Listed(ctx, list, netip.AddrFrom4([4]byte{127, 0, 0, 2}))
-			c.State, c.Text = Advised, phrase.New("mail-check.list-silent", list)
+			c.State, c.Text = Advised, phrase.New("mail-check.list-silent", shown)
 			return works, err
 		})
 	}

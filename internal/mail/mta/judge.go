@@ -12,6 +12,7 @@ import (
 	"grange/internal/mail/message"
 	"grange/internal/mail/mta/dmarc"
 	"grange/internal/mail/mta/dsn"
+	"grange/internal/mail/mta/resolver"
 	"grange/internal/mail/mta/scan"
 )
 
@@ -186,7 +187,7 @@ func (m *MTA) lookUpClient(ctx context.Context, e *Envelope, j *judgement) error
 		case j.DMARC == dmarc.TempError:
 			return errDNS
 		default:
-			j.refusal = dsn.New(554, "5.7.1 "+e.Client.String()+" is on the block list "+list)
+			j.refusal = dsn.New(554, "5.7.1 "+e.Client.String()+" is on the block list "+resolver.ListName(list))
 		}
 	}
 	j.reverseName, _ = m.o.Network.DNS.ReverseName(ctx, e.Client)

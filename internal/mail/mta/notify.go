@@ -62,6 +62,42 @@ func (m *MTA) Notify(ctx context.Context, name string, draft message.Draft, once
 	return err
 }
 
+// Cause is the member on whose account a notice is sent.
+type Cause struct {
+	Person string // her id
+	// Automatic notices count with her forwards and automatic replies, apart from what she writes.
+	Automatic bool
+}
+
+// NotifyFor is Notify for a message that a member causes. If it leaves the cluster, it counts against her limits, and
+// may be refused with ErrLimit or ErrStopped.
+func (m *MTA) NotifyFor(ctx context.Context, by Cause, name string, draft message.Draft, once string) error {
+	v, err := m.o.Catalog.Read(ctx)
+	if err != nil {
+		return err
+	}
+	if domain, err := mainDomain(v); domain == "" {
+		return cmp.Or(err, error(ErrNoOwnDomain))
+	}
+	r, err := m.newRouter(ctx)
+	if err != nil {
+		return err
+	}
+	r.relays = true
+	if err := r.add(draft.To[0].Address); err != nil {
+		return err
+	}
+	if by.Automatic {
+		err = m.chargeAutomatic(ctx, r.view, by.Person, countLeaving(r.recipients))
+	} else {
+		err = m.charge(ctx, r.view, by.Person, by.Person, countLeaving(r.recipients))
+	}
+	if err != nil {
+		return err
+	}
+	return m.Notify(ctx, name, draft, once)
+}
+
 func (m *MTA) composeFromPostmaster(name, domain string, draft message.Draft) (message.Content, error) {
 	draft.From = &mail.Address{Name: name, Address: "postmaster@" + domain}
 	draft.Date = m.o.Now()

@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"path/filepath"
 	"slices"
+
+	"grange/internal/lib/redact"
 )
 
 // Nobody is the only entry of a list of networks that is to be empty, where the default is not.
@@ -69,7 +71,8 @@ func (c *Config) validateMail() error {
 		check(err == nil, "mail.private_targets", text, network)
 	}
 	for _, zone := range c.MailBlockLists {
-		check(hostName.MatchString(zone), "mail.block_lists", zone, "write the list's domain, in lower case")
+		check(hostName.MatchString(zone), "mail.block_lists", redact.BlockList(zone),
+			"write the list's domain, in lower case")
 	}
 	for _, m := range c.MailMilters {
 		check(reachable(m) || filepath.IsAbs(m), "mail.milters", m, "write host:port, or the whole path of a socket")

@@ -33,8 +33,7 @@ func (p *Picker) newLookup(c *shell.Request, mode Mode) (*lookup, error) {
 
 // knows tells whether the requester may see a person's name and hosted address without her consent.
 func (l *lookup) knows(p *people.Listed) bool {
-	me := l.request.Person()
-	return l.findsAll || p.ID == me.ID || slices.ContainsFunc(p.Groups, me.Belongs)
+	return l.request.Person().Knows(p.Person)
 }
 
 func (l *lookup) knowsGroup(g *people.Group) bool {

@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"github.com/miekg/dns"
+
+	"grange/internal/lib/redact"
 )
 
 // Resolver may be used concurrently. All its errors are *net.DNSError.
@@ -232,13 +234,16 @@ func (r Resolver) Listed(ctx context.Context, list string, a netip.Addr) (bool, 
 		return listed, err
 	}
 	if all, _ := r.hasEntry(ctx, list, neverListed); all {
-		return false, temporary(list, "the list names every address")
+		return false, temporary(ListName(list), "the list names every address")
 	}
 	return true, nil
 }
 
 // neverListed is in no working list (RFC 5782, 5).
 var neverListed = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+
+// ListName is the name of a block list as it may be shown.
+func ListName(list string) string { return redact.BlockList(list) }
 
 func (r Resolver) hasEntry(ctx context.Context, list string, a netip.Addr) (bool, error) {
 	name, _ := dns.ReverseAddr(a.WithZone("").String())
@@ -247,10 +252,12 @@ func (r Resolver) hasEntry(ctx context.Context, list string, a netip.Addr) (bool
 	switch {
 	case NotFound(err):
 		return false, nil
+	case err != nil && ListName(list) != list: // the error quotes the key
+		return false, temporary(ListName(list), "the lookup failed")
 	case err != nil:
 		return false, err
 	case !slices.ContainsFunc(codes, isEntryCode):
-		return false, temporary(list, "the list does not answer this resolver")
+		return false, temporary(ListName(list), "the list does not answer this resolver")
 	}
 	return true, nil
 }
