@@ -48,6 +48,8 @@ type ListSubscriber struct {
 	Name    string       `json:"name,omitempty"`
 	Status  lists.Status `json:"status"`
 	Digest  bool         `json:"digest,omitempty"`
+	// Alias is the address by which a member was subscribed, unless it is her main one.
+	Alias string `json:"alias,omitempty"`
 	// Follows says that the subscription comes from the list's group or from the register.
 	Follows      bool      `json:"follows,omitempty"`
 	Since        time.Time `json:"since,omitzero"`

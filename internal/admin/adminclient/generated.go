@@ -913,6 +913,18 @@ func (c *Client) ExportDirectory(ctx context.Context, in admin.DirectoryPageRequ
 	return call(ctx, c, admin.OpExportDirectory, in, nil)
 }
 
+// ExportSettings calls POST /v1/export/settings.
+// Read the settings of a person, a group or the association for an export, TOTP secrets included.
+func (c *Client) ExportSettings(ctx context.Context, in admin.SettingsExport) (admin.ExportedSettings, error) {
+	return call(ctx, c, admin.OpExportSettings, in, nil)
+}
+
+// ImportSetting calls POST /v1/import/settings.
+// Import one setting of an export. Another value that the cluster has stays, with the error `exists`.
+func (c *Client) ImportSetting(ctx context.Context, in admin.SettingImport) (admin.SettingOutcome, error) {
+	return call(ctx, c, admin.OpImportSetting, in, nil)
+}
+
 // CreatePerson calls POST /v1/people.
 // Create a person.
 func (c *Client) CreatePerson(ctx context.Context, in admin.NewPerson) (admin.Person, error) {

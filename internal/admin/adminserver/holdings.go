@@ -16,7 +16,7 @@ import (
 type Departures interface {
 	OwnerByName(ctx context.Context, name string) (userdata.Owner, error)
 	Holdings(ctx context.Context, o userdata.Owner) ([]userdata.Holding, error)
-	UserLabels(h userdata.Holding) []string
+	UserLabels(h userdata.Holding, nameOf func(*people.Person) string) []string
 	HandOver(ctx context.Context, by people.Actor, from userdata.Owner, h userdata.Holding, to userdata.Owner) error
 	EraseGroup(ctx context.Context, by people.Actor, o userdata.Owner) error
 }
@@ -33,7 +33,8 @@ func (s *Server) toHoldings(all []userdata.Holding) admin.HoldingList {
 	l := admin.HoldingList{Holdings: []admin.Holding{}}
 	for _, h := range all {
 		l.Holdings = append(l.Holdings, admin.Holding{
-			ID: h.ID, Type: string(h.Type), Name: h.Name, Users: s.o.People.UserLabels(h), Public: h.Public,
+			ID: h.ID, Type: string(h.Type), Name: h.Name, Public: h.Public,
+			Users:        s.o.People.UserLabels(h, (*people.Person).Label),
 			Transferable: h.HandOver != nil, NeedsPerson: h.NeedsPerson,
 		})
 	}

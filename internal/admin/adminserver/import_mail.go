@@ -63,7 +63,7 @@ func explainMailbox(err error) error {
 	case errors.Is(err, mailbox.ErrNoKey):
 		return invalid("the person has no key yet: she has to log in once")
 	case errors.Is(err, mailbox.ErrNoMailbox):
-		return invalid("there is no mailbox: the person is leaving, or the group has no account")
+		return invalid("there is no mailbox: the person was erased, or the group has no account")
 	case errors.Is(err, mailbox.ErrLimit):
 		return invalid("a mailbox has at most %d folders and %d messages", mailbox.FoldersMax, mailbox.EntriesMax)
 	case errors.Is(err, spool.ErrFull):

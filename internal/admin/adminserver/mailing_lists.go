@@ -142,7 +142,7 @@ func (s *Server) getListSubscribers(r *http.Request) ([]admin.ListSubscriber, er
 	for _, one := range all {
 		out = append(out, admin.ListSubscriber{
 			Key: one.Key, Address: one.Address, Name: one.Name, Status: one.Status, Digest: one.Digest, Follows: one.Follows,
-			Since: one.Since, BounceScore: one.BounceScore, BounceReason: one.BounceReason,
+			Since: one.Since, BounceScore: one.BounceScore, BounceReason: one.BounceReason, Alias: one.Alias,
 		})
 	}
 	return out, err

@@ -13,6 +13,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
+	"grange/internal/identity/userdata"
 	"grange/internal/lib/id"
 )
 
@@ -57,6 +58,8 @@ type People interface {
 	Rules(ctx context.Context) (people.Rules, error)
 	SetRules(ctx context.Context, by people.Actor, change func(*people.Rules)) (people.Rules, error)
 	SetAssociationKey(ctx context.Context, by people.Actor) (string, error)
+	AllKinds() userdata.Kinds
+	OwnerByUUID(ctx context.Context, uuid string) (userdata.Owner, error)
 	AuditLog() *audit.Log
 	AuditSubject(ctx context.Context, account id.Account) (audit.Entry, error)
 }

@@ -255,6 +255,8 @@ func (s *Server) routes() []route {
 		handle(admin.OpImportGroups, s.importGroups),
 		handle(admin.OpImportPeople, s.importPeople),
 		handle(admin.OpSendFirstLink, s.sendFirstLink),
+		handle(admin.OpExportSettings, s.exportSettings),
+		handle(admin.OpImportSetting, s.importSetting),
 		handle(admin.OpExportDirectory, s.exportDirectory),
 		handle(admin.OpRecoverPerson, s.recoverPerson),
 		handleRaw(admin.OpExportPerson, http.HandlerFunc(s.exportPerson)),

@@ -34,7 +34,8 @@ func (c *request) holdingsOf(name string) (userdata.Owner, []holdingRow, error) 
 		if h.Type == userdata.Office {
 			h.Name = c.Language.Say("office." + h.Name)
 		}
-		rows[i] = holdingRow{h, strings.Join(c.People.UserLabels(h), ", ")}
+		users := c.People.UserLabels(h, func(p *people.Person) string { return p.LabelFor(c.Person()) })
+		rows[i] = holdingRow{h, strings.Join(users, ", ")}
 	}
 	return o, rows, err
 }

@@ -176,13 +176,15 @@ const BackupRestored Action = "backup restored"
 
 // How administrators reach members' data and secrets.
 const (
-	PersonExported  Action = "person exported"
-	SecretKeyRead   Action = "secret key read"
-	CalendarsListed Action = "calendars listed"
-	MailTraced      Action = "mail traced"
-	ListRead        Action = "list messages read"
-	BackupRequested Action = "backup requested"
-	BucketRestored  Action = "bucket restored"
+	PersonExported   Action = "person exported"
+	SecretKeyRead    Action = "secret key read"
+	CalendarsListed  Action = "calendars listed"
+	SettingsExported Action = "settings exported"
+	SettingImported  Action = "setting imported"
+	MailTraced       Action = "mail traced"
+	ListRead         Action = "list messages read"
+	BackupRequested  Action = "backup requested"
+	BucketRestored   Action = "bucket restored"
 	// Administered is any other change of a member's bucket, site or account. The detail names the admin operation.
 	Administered Action = "administered"
 )

@@ -22,7 +22,7 @@ func (s *People) erasedName(personID string) string {
 	return p.Name
 }
 
-// ErasureProgress is a number that rises when an erasure begins, and when it has deleted the person's account.
+// ErasureProgress is a number that rises when an erasure begins, has deleted the account, and is complete.
 func (s *People) ErasureProgress() (steps int64, _ error) {
 	v := s.o.Catalog.View()
 	err := eachPerson(v, func(p *Person) error {
@@ -30,6 +30,9 @@ func (s *People) ErasureProgress() (steps int64, _ error) {
 			return nil
 		}
 		steps++
+		if p.Purged {
+			steps++
+		}
 		if _, err := v.Account(p.Account); !errors.Is(err, catalog.ErrNotFound) {
 			return err
 		}
@@ -81,13 +84,11 @@ func (s *People) redactAuditLog(ctx context.Context) error {
 			invitation = audit.UsedInvitation{From: i.Created.Truncate(time.Second), To: i.Created, Note: &i.Note}
 		}
 		erasure.Invitations = append(erasure.Invitations, invitation)
-		if _, err := v.Account(p.Account); errors.Is(err, catalog.ErrNotFound) {
-			return nil
-		}
-		return eachBucket(v, p, func(b *catalog.Bucket) error {
+		buckets, err := p.AsOwner(v).Buckets()
+		for _, b := range buckets {
 			erasure.Buckets[b.Name] = true
-			return nil
-		})
+		}
+		return err
 	})
 	if err != nil {
 		return fmt.Errorf("list erased people: %w", err)

@@ -69,8 +69,8 @@ func (p *Person) exported() ExportedPerson {
 	if p.EmailIsHers() { // an import vouches for the address
 		out.Email = p.Email
 	}
-	if p.TOTP != nil {
-		out.OtherCredentials = append(out.OtherCredentials, "the second factor")
+	if p.Reset != nil {
+		out.OtherCredentials = append(out.OtherCredentials, "the address for password resets")
 	}
 	if len(p.Passkeys) > 0 {
 		out.OtherCredentials = append(out.OtherCredentials, "passkeys")

@@ -27,6 +27,8 @@ type NewGroup struct {
 	number   uint32 // 0: the next one
 }
 
+func (r Rules) groupQuota() int64 { return cmp.Or(r.GroupBytesMax, r.BytesMax) }
+
 // CreateGroup makes a group without members.
 func (s *People) CreateGroup(ctx context.Context, by Actor, n NewGroup) (g *Group, err error) {
 	groupID := newID()
@@ -38,7 +40,7 @@ func (s *People) CreateGroup(ctx context.Context, by Actor, n NewGroup) (g *Grou
 		if err != nil {
 			return err
 		}
-		n.bytesMax = cmp.Or(r.GroupBytesMax, r.BytesMax)
+		n.bytesMax = r.groupQuota()
 		g, err = e.createGroup(groupID, n)
 		return err
 	})

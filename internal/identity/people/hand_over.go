@@ -54,12 +54,12 @@ func (s *People) OwnerByName(ctx context.Context, name string) (userdata.Owner, 
 	return g.AsOwner(v), nil
 }
 
-// UserLabels returns the display names of the people and groups that use a holding.
-func (s *People) UserLabels(h userdata.Holding) (labels []string) {
+// UserLabels returns the display names of the people and groups that use a holding. nameOf names a person.
+func (s *People) UserLabels(h userdata.Holding, nameOf func(*Person) string) (labels []string) {
 	v := s.o.Catalog.View()
 	for _, user := range h.Users {
 		if p, err := loadPerson(v, user); err == nil && p.State != Erased {
-			labels = append(labels, p.Label())
+			labels = append(labels, nameOf(p))
 		} else if g, err := loadGroup(v, user); err == nil {
 			labels = append(labels, g.Label())
 		}
@@ -151,7 +151,11 @@ func (e *edit) ensureGroupAccount(groupID string) (id.Account, error) {
 		return id.Account{}, err
 	}
 	if g.Account == (id.Account{}) {
-		err = e.newAccount(&g.Account, g.Name, g.Title, 0)
+		var r Rules
+		if r, _, err = rules(e.View); err != nil {
+			return id.Account{}, err
+		}
+		err = e.newAccount(&g.Account, g.Name, g.Title, r.groupQuota())
 		e.saveGroup(g)
 	}
 	return g.Account, err

@@ -111,7 +111,7 @@ func (b *importBatch) findOrCreatePerson(in *ImportedPerson, r *ImportResult) (*
 	}
 	if found.Person != "" {
 		p, err := loadPerson(b.View, found.Person)
-		if err == nil && (p.State == Leaving || p.State == Erased) {
+		if err == nil && (p.State == Erased || p.State == Leaving && (!in.Locked || !p.isLockedByImport())) {
 			return nil, refuse(NotNow, "%s has left", p.Name)
 		}
 		return p, err

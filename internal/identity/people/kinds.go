@@ -32,7 +32,7 @@ func (s *People) Kinds() userdata.Kinds {
 			Holdings: userdata.Private,
 			Grants:   IssuedGrants(s.addressGrants),
 			Download: userdata.DownloadFunc(s.downloadPerson),
-			Export:   userdata.ExportedTo("people.ldif"),
+			Export:   s.personSettings(), // beside people.ldif
 			Restore:  userdata.RevokedStays,
 			Erase:    userdata.NotApplicable("People.Erase empties the record first, and keeps her login names reserved"),
 			Rotation: `by the member, with "Secure my account"`,
@@ -103,7 +103,7 @@ func (s *People) Kinds() userdata.Kinds {
 		userdata.ClusterKind(userdata.Kind{
 			Name: "member-rules", Title: "Rules for new members",
 			Storage: userdata.Storage{Settings: []db.Schema{rulesSetting}},
-			Export:  userdata.ClusterConfiguration, Rotation: userdata.NoSecrets,
+			Export:  s.ruleSettings(), Rotation: userdata.NoSecrets,
 		}),
 		userdata.ClusterKind(userdata.Kind{
 			Name: "recovery-key", Title: "The association's recovery key, and members' consent to it",
@@ -119,6 +119,7 @@ func (s *People) Kinds() userdata.Kinds {
 			Name: "audit-log", Title: "The audit log",
 			Storage:  userdata.Storage{Settings: audit.Settings(), Rows: userdata.RowsIn(Bucket, "journal", audit.Tables()...)},
 			Download: inPersonFile, Export: userdata.LeftOut(`save it with "grange journal --json"`),
+			Erase:    userdata.NotApplicable("People.Erase redacts it first, and later entries are redacted as they are filed"),
 			Rotation: userdata.NoSecrets,
 		}),
 	}

@@ -33,7 +33,7 @@ func (s *Service) Kinds() userdata.Kinds {
 			Storage:  userdata.Storage{Rows: userdata.RowsIn(Bucket, ofList, subscriberTable, requestTable)},
 			Holdings: userdata.Private,
 			Grants:   userdata.NotApplicable("a member's link to an archive ends with her sessions"),
-			Download: userdata.DownloadFunc(s.downloadSubscriptions), Export: userdata.ExportedTo("lists/"),
+			Download: userdata.DownloadFunc(s.downloadSubscriptions), Export: s.carriedSubscriptions(), // beside lists/
 			Restore: userdata.RevokedStays, Erase: userdata.EraseFunc(s.eraseSubscriptions),
 		},
 		userdata.ClusterKind(userdata.Kind{

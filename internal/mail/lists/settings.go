@@ -152,6 +152,8 @@ type storedList struct {
 	List
 	// Secret is the HMAC key of subscriber keys and tokens.
 	Secret []byte `json:"secret"`
+	// FormerSecrets are those of the list in other clusters, under which imported opt-outs are keyed. Needs format 6.
+	FormerSecrets [][]byte `json:"former_secrets,omitempty"`
 	// Issuers has the id of the person who gave a role, by the role and its holder. It needs format 6.
 	Issuers map[string]string `json:"issuers,omitempty"`
 	// Deleted is when the list was deleted. The record stays until its data is gone.

@@ -110,7 +110,7 @@ func (l *openList) selectNew(all roster, wanted []NewSubscriber) (fresh roster, 
 		if one.Paused {
 			s.Status = Paused
 		}
-		switch before := cmp.Or(known[s.Key], known[strings.ToLower(s.Address)]); {
+		switch before := cmp.Or(known[s.Key], known[strings.ToLower(s.Address)], l.importedOptOut(all, s)); {
 		case before == nil:
 		case before.Status == optedOut:
 			result.OptedOut = append(result.OptedOut, s.Address)

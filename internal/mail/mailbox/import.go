@@ -215,7 +215,7 @@ func (s *Service) Importer(by people.Actor, o Owner) *Importer {
 
 // open finds or makes the mailbox.
 func (i *Importer) open(ctx context.Context) (*handle, error) {
-	h, err := i.s.forDelivery(ctx, i.owner)
+	h, err := i.s.openUnless(ctx, i.owner, people.Erased)
 	if err != nil {
 		return nil, err
 	}

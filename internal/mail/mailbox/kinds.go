@@ -50,13 +50,13 @@ func (s *Service) Kinds(writeMboxes MboxWriter) userdata.Kinds {
 		{
 			Name: "mail-acl", Title: "ACLs of a group's mail folders",
 			Holdings: userdata.Private, Grants: userdata.NotApplicable("an ACL only divides rights among a group's members"),
-			Download: userdata.NotApplicable("they are the group's"), Export: userdata.LeftOut("managers set them again"),
+			Download: userdata.NotApplicable("they are the group's"), Export: s.carriedACLs(),
 			Restore: userdata.RevokedStays, Erase: userdata.WithAccount,
 		},
 		s.DocumentKind("mail-signature", "Mail signatures", signatureDocument, userdata.ExportedTo("mail/")),
 		s.DocumentKind("mail-subscription", "Subscriptions to mail folders", subscriptionsDocument,
 			userdata.ExportedTo("mail/")),
-		s.DocumentKind("mail-metadata", "IMAP metadata", "metadata", userdata.LeftOut("mail programs set it again")),
+		s.DocumentKind("mail-metadata", "IMAP metadata", "metadata", s.carriedMetadata()),
 		userdata.TransientKind("mail-index", "The search index of mail", userdata.Storage{
 			Rows: userdata.RowsIn(Buckets, textPartition, userdata.Opaque(""), manifestRows),
 		}, userdata.WithAccount),

@@ -193,6 +193,11 @@ func (s *Service) PrefetchFor(ctx context.Context, p *people.Person) {
 
 // forDelivery opens a mailbox that takes mail.
 func (s *Service) forDelivery(ctx context.Context, o Owner) (*handle, error) {
+	return s.openUnless(ctx, o, people.Leaving)
+}
+
+// openUnless finds or makes a mailbox, unless its owner is in a state.
+func (s *Service) openUnless(ctx context.Context, o Owner, refused people.State) (*handle, error) {
 	s.Prefetch(ctx, o)
 	if o.Group != "" {
 		g, err := s.o.People.Group(ctx, o.Group)
@@ -205,7 +210,7 @@ func (s *Service) forDelivery(ctx context.Context, o Owner) (*handle, error) {
 	if err != nil {
 		return nil, orNoMailbox(err)
 	}
-	if p.State == people.Leaving {
+	if p.State == refused {
 		return nil, ErrNoMailbox
 	}
 	return s.open(ctx, p.Account, p)
@@ -318,7 +323,7 @@ func (s *Service) HasFolder(ctx context.Context, o Owner, name string) (bool, er
 // Settings is a partition beside a mailbox, for what delivery has to read: rules, for example. It goes with the
 // mailbox, and is sealed with the cluster's key only. The caller bounds it.
 func (s *Service) Settings(ctx context.Context, o Owner) (db.Partition, error) {
-	h, err := s.forDelivery(ctx, o)
+	h, err := s.openUnless(ctx, o, people.Erased)
 	if err != nil {
 		return db.Partition{}, err
 	}

@@ -237,16 +237,20 @@ func OwnAllowList(ctx context.Context, box *mailbox.Mailbox) ([]AllowEntry, erro
 
 // SetOwnAllowed adds an entry to a mailbox's allow list, or removes it.
 func (m *MTA) SetOwnAllowed(ctx context.Context, box *mailbox.Mailbox, entry AllowEntry, allowed bool) error {
+	settings, err := box.Settings(ctx)
+	if err != nil {
+		return err
+	}
+	return m.setOwnAllowed(ctx, settings, entry, allowed)
+}
+
+func (m *MTA) setOwnAllowed(ctx context.Context, settings db.Partition, entry AllowEntry, allowed bool) error {
 	entry, err := m.checkAllowEntry(entry)
 	if err != nil {
 		return err
 	}
 	if entry.Kind == AllowNetwork {
 		return errNotAllowed
-	}
-	settings, err := box.Settings(ctx)
-	if err != nil {
-		return err
 	}
 	_, err = ownAllowList.Upsert(ctx, settings, "", func(l *allowList, _ bool) error {
 		_, err := l.change(entry, allowed)

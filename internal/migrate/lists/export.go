@@ -3,6 +3,7 @@ package lists
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -99,7 +100,8 @@ func exportSubscribers(ctx context.Context, run *migrate.Run, list, dir string) 
 		case s.Address == "" && !s.Follows:
 			run.Omit(list+": "+s.Name, "has no email address")
 		case s.Address != "":
-			files[file] = append(files[file], []string{s.Address, s.Name, yesNo[s.Digest], yesNo[s.Status != lists.Active]})
+			address := cmp.Or(s.Alias, s.Address)
+			files[file] = append(files[file], []string{address, s.Name, yesNo[s.Digest], yesNo[s.Status != lists.Active]})
 			run.Count("subscribers", migrate.Created, 1, 0)
 		}
 	}

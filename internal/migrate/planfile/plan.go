@@ -27,6 +27,8 @@ type Plan struct {
 	Register []register.Config `toml:"register,omitempty"`
 
 	Lists []lists.Config `toml:"lists,omitempty"`
+
+	Settings []accounts.SettingsConfig `toml:"settings,omitempty"`
 }
 
 // addSources lists the sources in the order in which they run: people first, because the others refer to them.
@@ -43,6 +45,8 @@ func (p *Plan) addSources(list *sourceList) {
 	addEntries(list, "register", p.Register, register.New)
 
 	addEntries(list, "lists", p.Lists, lists.New)
+
+	addEntries(list, "settings", p.Settings, accounts.NewSettings)
 }
 
 // exportAreas exports each area, and fills the plan with the entries that read it back.
@@ -58,4 +62,6 @@ func (p *Plan) exportAreas(ctx context.Context, e *exporter) {
 	p.Register = exportArea(ctx, e, "association", register.Export)
 
 	p.Lists = exportArea(ctx, e, "lists", lists.Export)
+
+	p.Settings = exportArea(ctx, e, "settings", accounts.ExportSettings)
 }

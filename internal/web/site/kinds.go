@@ -31,7 +31,7 @@ func (s *Sites) Kinds() userdata.Kinds {
 		Holdings: userdata.HoldingsFunc(s.holdings),
 		Grants:   userdata.NotApplicable("a site is made to be public; a folder that S3 has made one is a bucket's grant"),
 		Download: userdata.DownloadFunc(s.download),
-		Export:   userdata.ExportedTo("buckets/"),
+		Export:   userdata.PartlyExported("the earlier releases"),
 		Restore:  userdata.LeftOut("a site's files are restored, but not published"),
 		Erase:    userdata.EraseFunc(s.erase),
 	}}
