@@ -13,6 +13,12 @@ import (
 // the only one that the operations on items accept.
 const ImportLedger = "_migration"
 
+// LedgerKeyOfBucket names a bucket in the ledger's partitions, by its id at the source and its creation time here.
+func LedgerKeyOfBucket(sourceID string, created time.Time) string {
+	sum := sha256.Sum256(fmt.Append(nil, sourceID, " ", created.UnixMilli()))
+	return hex.EncodeToString(sum[:12])
+}
+
 // BucketDetails is everything about a bucket but its contents.
 type BucketDetails struct {
 	Bucket

@@ -298,8 +298,10 @@ func (a *app) personStateCommand(verb, short, state string) *cobra.Command {
 		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			p, err := c.ChangePerson(ctx, args[0], admin.PersonChange{State: &state})
 			if err == nil && state != "active" {
-				defer a.printHoldings(ctx, c, "person", args[0], "Others lose these, unless you hand them over:")
 				defer a.tellLeftBehind(ctx, c, args[0])
+			}
+			if err == nil && state == "leaving" {
+				defer a.printHoldings(ctx, c, "person", args[0], "Others lose these. Hand them over before you revoke anything:")
 			}
 			return errors.Join(err, a.showPerson(p, err))
 		}),

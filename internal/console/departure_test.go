@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"grange/internal/admin"
+	"grange/internal/admin/adminclient"
 	"grange/internal/association"
 	"grange/internal/calendar"
 	"grange/internal/cluster/catalog"
@@ -230,4 +232,41 @@ func TestObjectLockDelaysAnErasureAndDoesNotFailIt(t *testing.T) {
 	w.must(w.people.HandOver(ctx, testActor, w.bob.AsOwner(v), left[0], w.ada.AsOwner(v)))
 	w.must(w.people.Tidy(ctx))
 	w.equal("the erasure is complete", w.person("bob").Purged, true)
+}
+
+func TestARoomAndAttachmentsFollowEachHandOver(t *testing.T) {
+	t.Parallel()
+	w, ctx := newFullWorld(t), t.Context()
+	hall := valueOf(w.home("bob").CreateRoom(ctx, w.bob.ID, "hall", calendar.Properties{}))
+	w.addEvent(hall, "concert", "PUBLIC")
+	_, _, err := hall.ChangeAttachment(ctx, "concert.ics", calendar.Conditions{},
+		calendar.AttachmentChange{Add: &calendar.Attachment{Data: []byte("seating")}})
+	w.must(err)
+	var text strings.Builder
+	w.must(calendar.Export(ctx, &text, "", hall))
+	code := regexp.MustCompile(`\w+-` + w.bob.ID).FindString(strings.ReplaceAll(text.String(), "\r\n ", ""))
+	ada := w.browser().logIn("ada")
+	for _, step := range [][2]*people.Person{{w.bob, w.cleo}, {w.cleo, w.ada}} {
+		from, to := step[0], step[1]
+		ada.post("/people/"+from.ID+"/close", w.handOverForm(from.Name, to.Name, to.Name)...)
+		w.must(w.people.Erase(ctx, testActor, from.ID))
+		attached := valueOf(w.options.Calendars.Attachment(ctx, code, func(int) error { return nil }))
+		w.equal("the attachment", string(attached.Data), "seating")
+		room := valueOf(w.parts.Catalog.View().Setting(catalog.PeopleSettings + "calendar/room/hall"))
+		w.equal("the room is with "+to.Name, strings.Contains(string(room.Value), to.ID), true)
+	}
+}
+
+func TestAGroupGetsUnaskedOnlyWhatWasSharedWithIt(t *testing.T) {
+	t.Parallel()
+	w := newFullWorld(t)
+	w.sharedCollection(w.bob.ID, calendar.Calendar)
+	w.share(w.folder(w.bob.Account, "scores", "bach.txt"), "", files.Recipient{Group: w.choir}, files.ReadAccess)
+	valueOf(w.people.SetState(t.Context(), testActor, w.bob.ID, people.Leaving))
+	client := adminclient.As(w.api, access.Administrator, testActor)
+	var names []string
+	for _, h := range valueOf(client.HandOver(t.Context(), "bob", admin.HandOver{To: "choir"})).Holdings {
+		names = append(names, h.Name)
+	}
+	w.equal("handed over", names, []string{"scores", garden})
 }

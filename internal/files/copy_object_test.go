@@ -12,7 +12,7 @@ import (
 
 func TestALargeFileIsCopiedInParts(t *testing.T) {
 	t.Parallel()
-	parts := storetest.New(t, func(o *store.Options) { o.Ring = seal.NewRing(seal.NewKey()) })
+	parts := storetest.New(t, storetest.WithRing(seal.NewRing(seal.NewKey())))
 	b, data := parts.Bucket(t, "films"), bytes.Repeat([]byte("eleven byte"), 1<<20)
 	put := store.PutOptions{Key: "film", Body: bytes.NewReader(data), Size: int64(len(data))}
 	if err := putInParts(t.Context(), parts.Store, b, &put, 5<<20); err != nil {

@@ -50,7 +50,7 @@ var changeCounters = db.Table[[]byte]{Prefix: "change/", Codec: db.Bytes{}}
 
 // syncBucketName names the service bucket with the change counters and file IDs of an account's buckets.
 func syncBucketName(of id.Account) string {
-	return fmt.Sprintf("%ssync-%x", store.ServicePrefix, of[:16])
+	return fmt.Sprintf("%s%x", syncBuckets, of[:16])
 }
 
 // syncRows returns the partition with the change counters and file IDs of the tree's bucket, and makes its bucket.

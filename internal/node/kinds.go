@@ -49,7 +49,7 @@ func (n *node) kinds() userdata.Kinds {
 		n.calendars.Kinds(), n.push.Kinds(),
 		n.files.Kinds(), n.thumbnails.Kinds(), sftp.Kinds(), n.sites.Kinds(),
 		n.affairs.Kinds(), books.Kinds(), vote.New(n.affairs).Kinds(), help.Kinds(),
-		certificates.Kinds(), dnszone.Kinds(), dnsprovider.Kinds(), adminserver.Kinds(),
+		certificates.Kinds(), dnszone.Kinds(), dnsprovider.Kinds(), adminserver.Kinds(n.store),
 		clusterca.Kinds(), keyspace.Kinds(), lease.Kinds(), postgres.Kinds(),
 		alert.Kinds(), backup.Kinds(), keyrotation.Kinds(), clusterconfig.Kinds(), userdata.Kinds{clusterState},
 	)

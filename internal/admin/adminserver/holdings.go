@@ -70,7 +70,7 @@ func (s *Server) handOver(r *http.Request, choice admin.HandOver) (admin.Holding
 		if len(choice.IDs) > 0 {
 			return !slices.Contains(choice.IDs, h.ID)
 		}
-		return h.HandOver == nil || h.NeedsPerson && to.IsGroup || h.MayBePrivate()
+		return !goesWithTheRest(h, from, to)
 	})
 	for _, h := range all {
 		if err := s.o.People.HandOver(ctx, operator(r), from, h, to); err != nil {
@@ -86,4 +86,16 @@ func (s *Server) eraseGroup(r *http.Request) error {
 		return err
 	}
 	return s.o.People.EraseGroup(r.Context(), operator(r), o)
+}
+
+// goesWithTheRest reports whether a holding is handed over without being chosen by its id. Not so a person's whole
+// bucket, of which others may have seen only a part, nor what would open to a group that she has not shared it with.
+func goesWithTheRest(h userdata.Holding, from, to userdata.Owner) bool {
+	switch {
+	case h.HandOver == nil, h.NeedsPerson && to.IsGroup, h.Type == userdata.Bucket, h.Type == userdata.LockedFiles:
+		return false
+	case to.IsGroup && !from.IsGroup && h.NeedsAccount:
+		return h.Public || len(h.Users) == 0 || slices.Contains(h.Users, to.ID)
+	}
+	return true
 }

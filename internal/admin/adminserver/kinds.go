@@ -1,9 +1,12 @@
 package adminserver
 
 import (
+	"slices"
+
 	"grange/internal/admin"
 	"grange/internal/identity/userdata"
 	programs "grange/internal/netx/route"
+	"grange/internal/store"
 	"grange/internal/store/db"
 	"grange/internal/store/notify"
 )
@@ -16,7 +19,7 @@ var (
 )
 
 // Kinds declares what the admin API stores by itself.
-func Kinds() userdata.Kinds {
+func Kinds(s *store.Store) userdata.Kinds {
 	return userdata.Kinds{
 		userdata.ClusterKind(userdata.Kind{
 			Name: "route", Title: "Routes to other applications",
@@ -36,8 +39,10 @@ func Kinds() userdata.Kinds {
 		}),
 		userdata.ClusterKind(userdata.Kind{
 			Name: "migration-ledger", Title: "What migrations have copied",
-			Storage: userdata.Storage{Rows: userdata.RowsIn(admin.ImportLedger, "", userdata.Opaque(""))},
-			Export:  userdata.Reproducible,
+			Storage: userdata.Storage{Rows: slices.Concat(userdata.RowsIn(admin.ImportLedger, "", userdata.Opaque("")),
+				userdata.RowsIn(admin.ImportLedger, "buckets", migratedBuckets))},
+			Erase:  eraseLedger(s),
+			Export: userdata.Reproducible,
 		}),
 	}
 }

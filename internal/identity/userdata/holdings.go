@@ -49,10 +49,6 @@ type Holding struct {
 	HandOver func(ctx context.Context, by audit.Actor, to Owner) error
 }
 
-// MayBePrivate reports a whole bucket of a person, of which others may have seen only a part. It is handed over only
-// when it is chosen by itself.
-func (h Holding) MayBePrivate() bool { return h.Type == Bucket || h.Type == LockedFiles }
-
 // HoldingsDuty is a HoldingsFunc or NotApplicable.
 type HoldingsDuty interface{ answersHoldings() }
 

@@ -24,8 +24,8 @@ func (Restorer) answersRestore()      {}
 func (LeftOut) answersRestore()       {}
 func (NotApplicable) answersRestore() {}
 
-// RevokedStays is the answer of kinds that give access.
-const RevokedStays LeftOut = "unchanged, so that nothing revoked comes back"
+// RevokedStays is the answer of kinds that give access: what was revoked must not come back.
+const RevokedStays LeftOut = "they stay as they are now"
 
 // Restoration is the restore of one person or group.
 type Restoration struct {

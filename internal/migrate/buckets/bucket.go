@@ -165,7 +165,7 @@ func (b *bucketSync) isOurs(here admin.BucketDetails) bool {
 
 // ledgerPartition names a partition of the ledger that is about this bucket's contents.
 func (b *bucketSync) ledgerPartition(kind string) string {
-	return kind + "/" + digest(fmt.Sprint(b.from.ID, " ", b.here.Created.UnixMilli()))
+	return kind + "/" + admin.LedgerKeyOfBucket(b.from.ID, b.here.Created)
 }
 
 func (b *bucketSync) syncContents(ctx context.Context) error {

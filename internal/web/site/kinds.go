@@ -91,7 +91,8 @@ func (s *Sites) download(_ context.Context, a *userdata.Archive) error {
 func (s *Sites) erase(ctx context.Context, _ people.Actor, o userdata.Owner) error {
 	sites, err := sitesOf(o)
 	for _, one := range sites {
-		err = errors.Join(err, s.o.Store.SetDocument(ctx, one.Bucket, websiteDocument, nil))
+		err = errors.Join(err, s.o.Store.SetDocument(ctx, one.Bucket, websiteDocument, nil),
+			frozenNames.Set(ctx, s.o.Catalog, one.Bucket.Name, nil))
 	}
 	return errors.Join(err, domainOwners.Scan(o.Catalog, "", func(row db.Row[[]byte]) (err error) {
 		if b, _ := confirmedOwnerOf(o.Catalog, row.Key); b != nil && b.Account == o.Account {
