@@ -152,3 +152,21 @@ func TestTheNodeListsAllKinds(t *testing.T) {
 		t.Errorf("%d packages declare kinds, and internal/node/kinds.go lists %d", declared, listed)
 	}
 }
+
+// The store, and what is below it, cannot import the data layer.
+func TestServicesWriteSettingsThroughDB(t *testing.T) {
+	for _, f := range goFiles(t) {
+		if pkg := packageOf(f); f.isTest() || forTests(pkg) || under(pkg, "store") || under(pkg, "cluster") {
+			continue
+		}
+		ast.Inspect(f.syntax, func(n ast.Node) bool {
+			call, isCall := n.(*ast.CallExpr)
+			literal, isLiteral := n.(*ast.CompositeLit)
+			if isCall && len(call.Args) == 2 && strings.HasSuffix(types.ExprString(call.Fun), ".SetSetting") ||
+				isLiteral && len(literal.Elts) > 0 && types.ExprString(literal.Type) == "catalog.SettingChange" {
+				t.Errorf("%s writes a setting by itself <- please use a db.Setting that a kind owns", f.path)
+			}
+			return true
+		})
+	}
+}
