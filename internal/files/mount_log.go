@@ -12,7 +12,6 @@ import (
 	"grange/internal/lib/barrier"
 	"grange/internal/lib/format"
 	"grange/internal/lib/quorum"
-	"grange/internal/raft/raftgroup"
 	"grange/internal/store"
 	"grange/internal/store/db"
 )
@@ -77,7 +76,7 @@ func (l *mountLog) add(ctx context.Context, c db.Catalog, claims []mountClaim) e
 }
 
 // updateMounts stores the claims that decide returns, and calls it again if another request came first. Nothing is
-// stored before format 6, or while the cluster can only be read.
+// stored before format 6. A failed write is left to the next request, so that full disks stop no read or deletion.
 func (f *Files) updateMounts(
 	ctx context.Context, personID string, decide func(catalog.View, []mountClaim) ([]mountClaim, error),
 ) error {
@@ -99,10 +98,13 @@ func (f *Files) updateMounts(
 			return err
 		}
 		err = log.add(quorum.WithAccess(ctx, quorum.Write), f.o.Catalog, added)
-		if errors.Is(err, quorum.ErrNoMajority) || errors.Is(err, raftgroup.ErrFull) {
-			return nil
+		if db.IsConflict(err) {
+			return err
 		}
-		return err
+		if !errors.Is(err, quorum.ErrNoMajority) {
+			f.logFailure(ctx, "store mount names", err)
+		}
+		return nil
 	})
 }
 
