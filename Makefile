@@ -1,7 +1,7 @@
 # Every target is one line of Go tooling; tools are pinned in tools/go.mod, away from the product's dependencies.
 .DEFAULT_GOAL := help
 .PHONY: help toolchain run cluster build quick test fresh-debian cluster-test migration-test geo geo-store internet soak-node
-.PHONY: release conform accept picture race fuzz sim sim-long soak lint generate verify-generate bench compare clean
+.PHONY: aged-test release conform accept picture race fuzz sim sim-long soak lint generate verify-generate bench compare clean
 
 # scripts/install-go puts a Go there if the machine has none that is new enough.
 export PATH := $(CURDIR)/.tools/go/bin:$(PATH)
@@ -74,6 +74,9 @@ cluster-test: ## Break a cluster in three towns in every way, in full (needs roo
 
 migration-test: ## Move 300 people in from slapd, Dovecot, Radicale and Garage, and out again (needs root)
 	scripts/migration-test.sh -v -run WholeAssociation -migration.full
+
+aged-test: ## Put the aged association through each event ten times; SEED repeats a run
+	scripts/aged-test.sh -v -run ChangesHands -aged.rounds 10 -aged.seed $(or $(SEED),$$(date +%s))
 
 soak: ## Break a cluster in three towns for SOAK, and check that it stays linearizable (needs root)
 	scripts/cluster-test.sh --soak $(SOAK)

@@ -62,6 +62,13 @@ func launch(net *wan.Net, host int, cmd *exec.Cmd, s *syncs, offset time.Duratio
 	return p, nil
 }
 
+// StartWithClock starts a program outside of a fleet, with a wall clock that is ahead by an offset.
+func StartWithClock(cmd *exec.Cmd, offset time.Duration) error {
+	runtime.LockOSThread() // only the thread that started it may trace it
+	defer runtime.UnlockOSThread()
+	return new(process).start(cmd, offset)
+}
+
 // start starts the program, which stands before its first instruction until its clock is what it should be.
 func (p *process) start(cmd *exec.Cmd, offset time.Duration) error {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Ptrace: true, Pdeathsig: syscall.SIGKILL}

@@ -1,0 +1,34 @@
+#!/bin/sh
+# Puts the aged association through restores, recoveries and departures, in a network namespace that has only loopback.
+# Needs root or unprivileged user namespaces.
+#
+#   scripts/aged-test.sh                                  each event once, part of make test
+#   scripts/aged-test.sh -aged.seed 7 -aged.rounds 10     other events, and more
+#
+# Further arguments go to go test, for example: scripts/aged-test.sh -run Attached -v
+set -eu
+cd "$(dirname "$0")/.."
+. scripts/lib.sh
+
+# go test runs its program through this script, inside the namespaces.
+if [ "${1:-}" = --inside ]; then
+	shift
+	ip link set lo up
+	for file in hosts resolv.conf; do mount --bind "test/aged/testdata/$file" "/etc/$file"; done
+	exec "$@"
+fi
+
+isolate="unshare --net --mount --pid --fork --kill-child --mount-proc"
+[ "$(id -u)" = 0 ] || isolate="$isolate --map-root-user"
+if ! $isolate true 2>/dev/null; then
+	say "skipping the aged association: this user cannot make namespaces"
+	echo "grange/test/aged: no namespaces" >>"${TEST_SKIPS:-/dev/null}"
+	exit 0
+fi
+if [ ! -x .tools/programs/pebble ] || [ ! -x .tools/calendars/bin/vdirsyncer ]; then scripts/test-deps; fi
+earlier=$(scripts/previous-release 4d254afd)
+go build -o .tools/bin/grange ./cmd/grange
+
+go_test -tags aged -vet=off -count=1 -parallel 4 -timeout 120m -exec "$isolate $PWD/scripts/aged-test.sh --inside" \
+	./test/aged -aged.grange "$PWD/.tools/bin/grange" -aged.earlier "$earlier" \
+	-aged.pebble "$PWD/.tools/programs/pebble" -aged.vdirsyncer "$PWD/.tools/calendars/bin/vdirsyncer" "$@"
