@@ -37,8 +37,9 @@ var varying = []struct {
 	{regexp.MustCompile(`%2F\d{8}%2F`), "%2F<day>%2F"},
 	{regexp.MustCompile(`\b(\w*_ms|time):\d+`), "$1:<time>"},
 	{regexp.MustCompile(`\b(id|cluster_id|account|node):"([^"\\]|\\.)*\\x([^"\\]|\\.)*"`), "$1:<id>"},
-	{regexp.MustCompile(`("id": |bucket:)\d{10,12}\b`), "$1<bucket>"},
-	{regexp.MustCompile(`(state buckets +)"\\x00.*"`), "$1<bucket>"},
+	{regexp.MustCompile(`\d+( +version:1 id:\d{10,12})`), "<size>$1"}, // which depends on the random id of the bucket
+	{regexp.MustCompile(`("id": | id:|bucket:| block +)\d{10,12}\b`), "$1<bucket>"},
+	{regexp.MustCompile(`(state buckets +)"\\x00([^"\\]|\\.)*"`), "$1<bucket>"},
 	{regexp.MustCompile(`"proven": (true|false)`), `"proven": <told>`},
 	{regexp.MustCompile(`(?m)^(reads +)\w+ (\(.*\)): .*; \d+ of`), "$1<mode> $2: <why>; <n> of"},
 	{regexp.MustCompile(`workers +\d+, busy \d+`), "workers  <n>, busy <n>"},

@@ -15,6 +15,9 @@ import (
 // renumberedEntries is how many of a folder's newest entries get other UIDs with a new UIDVALIDITY.
 const renumberedEntries = 32
 
+// minRenumberedFolder is the smallest folder that needs it: mbsync stops by itself if it misses more than a fifth.
+const minRenumberedFolder = 4
+
 // historyMark is the head.Bucket of an index that has followed the present history generation.
 func historyMark(b *catalog.Bucket) string { return fmt.Sprintf("%d %s", b.ID, store.HistoryMark(b)) }
 
@@ -56,7 +59,7 @@ func (t *tx) renumberNewest(old *folder) {
 		firstOwn, _ := old.Index(old.Imported.Reserved)
 		first = max(first, firstOwn)
 	}
-	if first == old.Len() || old.UIDNext == math.MaxUint32 {
+	if old.Len() < minRenumberedFolder || first == old.Len() || old.UIDNext == math.MaxUint32 {
 		return
 	}
 	uid := old.UIDNext
