@@ -23,7 +23,8 @@ func (a *Association) CheckDrill(kinds userdata.Kinds) {
 		a.Errorf("no kind declares %v", report.Undeclared)
 	}
 	for _, kind := range kinds {
-		if len(kind.Settings)+len(kind.Rows) > 0 && report.Kinds[kind.Name] == 0 && !slices.Contains(machineKinds, kind.Name) {
+		hasRecords := len(kind.Settings)+len(kind.Rows) > 0
+		if hasRecords && report.Kinds[kind.Name] == 0 && !slices.Contains(machineKinds, kind.Name) {
 			a.Errorf("the backup has no record of the kind %s", kind.Name)
 		}
 	}
