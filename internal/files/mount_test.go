@@ -53,7 +53,7 @@ func TestNoEventGivesAPathToAnotherFolder(t *testing.T) {
 		}
 		meant[path] = b
 	}
-	for range 100 {
+	for range 200 {
 		g, name := groups[random.IntN(2)], names[random.IntN(len(names))]
 		hers, err := w.TopFolders(ctx, w.ada)
 		w.is(err, nil)
