@@ -61,16 +61,19 @@ var (
 		Name: "MailQueue", Method: "GET", Path: "/v1/mail/queue", Query: []string{"person"},
 		Summary:    "List the 500 oldest entries of the mail queue.",
 		Permission: access.PeopleManage,
+		Discloses:  audit.MailTraced,
 	})
 	OpRetryMail = declare[MailSelection, MailQueue](mailSection, Endpoint{
 		Name: "RetryMail", Method: "POST", Path: "/v1/mail/queue/retry",
 		Summary:    "Retry queued mail now.",
 		Permission: access.PeopleManage,
+		Discloses:  audit.MailTraced,
 	})
 	OpDropMail = declare[MailSelection, MailQueue](mailSection, Endpoint{
 		Name: "DropMail", Method: "POST", Path: "/v1/mail/queue/drop",
 		Summary:    "Delete one message, or all of a person's messages, from the mail queue.",
 		Permission: access.PeopleManage,
+		Discloses:  audit.MailTraced,
 	})
 	OpTraceMail = declare[NoBody, []MailEvent](mailSection, Endpoint{
 		Name: "TraceMail", Method: "GET", Path: "/v1/mail/trace", Query: []string{"id"},

@@ -95,3 +95,12 @@ func TestAnErasedPersonLeavesTheMetadataFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestListingTheMailQueueIsAudited(t *testing.T) {
+	t.Parallel()
+	a := startMember(t, t.TempDir(), "a")
+	a.adminGet(t, "/v1/mail/queue")
+	if entries := a.adminGet(t, "/v1/journal"); !strings.Contains(entries, string(audit.MailTraced)) {
+		t.Errorf("no entry in %s", entries)
+	}
+}

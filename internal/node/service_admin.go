@@ -58,6 +58,7 @@ func (n *node) openAdminAPI() {
 		Reachability:    n.reach.Describe, Affairs: n.affairs, Zones: n.dns, Providers: n.providers, Ready: n.ready,
 		Names: n.observer.Names.Current, DrainDisk: n.drainDisk, AskPrograms: n.askPrograms, ReloadRoutes: n.routes.Reload,
 		DescribeTCPRoutes: n.describeTCPRoutes,
+		IsGateway:         func() bool { return !n.members.State().Decides(n.dir.Node) },
 		OwnHost:           n.urls.OwnHost, Hostnames: n.urls.Hostnames(), History: n.history.Gather,
 		WorkersAt: n.remoteWorkers().WorkersAt, Mailboxes: n.mailboxes, MailSpool: n.spool, Calendars: n.calendars,
 		Contents: n.store, Files: n.files, Association: n.c.ConsoleName, LDAPBase: n.c.LDAPBase,

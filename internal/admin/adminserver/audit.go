@@ -58,9 +58,22 @@ func (s *Server) runAudited(rt route, r *http.Request, subject audit.Entry) (any
 // writeAudit records a change that has been made, even if the client has disconnected. A failure is logged, and the
 // change stays.
 func (s *Server) writeAudit(r *http.Request, entry audit.Entry) {
+	if s.isGateway() {
+		s.logEntry(r, entry)
+		return
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), requestTimeout)
 	defer cancel()
 	s.logMissingEntry(r, entry, s.o.People.AuditLog().Record(ctx, operator(r), entry))
+}
+
+func (s *Server) isGateway() bool { return s.o.IsGateway != nil && s.o.IsGateway() }
+
+// logEntry writes an audit entry to the node's log, which is all that a gateway can do.
+func (s *Server) logEntry(r *http.Request, entry audit.Entry) {
+	s.log.LogAttrs(r.Context(), slog.LevelWarn, "audit entry of a gateway",
+		slog.String("by", operator(r).Name), slog.String("from", r.RemoteAddr),
+		slog.String("action", string(entry.Action)), slog.String("name", entry.Name), slog.String("detail", entry.Detail))
 }
 
 func (s *Server) logMissingEntry(r *http.Request, entry audit.Entry, err error) {

@@ -86,6 +86,10 @@ func (s *Server) bucketSubject(ctx context.Context, name string) (audit.Entry, e
 // auditAccess records an access before it happens. The data of one member or group is refused without its entry. Other
 // requests go on, so that a cluster that cannot write can still be diagnosed and backed up.
 func (s *Server) auditAccess(r *http.Request, entry audit.Entry) error {
+	if s.isGateway() {
+		s.logEntry(r, entry)
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
 	record := s.o.People.AuditLog().RecordAccess

@@ -62,6 +62,10 @@ func (s *Server) exportSettings(r *http.Request, in admin.SettingsExport) (admin
 		return out, nil
 	}
 	entry := transferEntry(t, audit.SettingsExported, slices.Sorted(maps.Keys(out.Values))...)
+	if s.isGateway() {
+		s.logEntry(r, entry)
+		return out, nil
+	}
 	return out, s.o.People.AuditLog().Record(ctx, t.By, entry)
 }
 

@@ -98,6 +98,8 @@ type Options struct {
 	Sites   *site.Sites
 	Zones   *dnszone.Service
 	People  People
+	// IsGateway reports that this node neither stores nor votes, and so cannot write the audit log. It may be nil.
+	IsGateway func() bool
 	// Mailboxes are imported and exported. MailSpool holds a batch of messages while it is imported.
 	Mailboxes *mailbox.Service
 	MailSpool *spool.Spool
