@@ -70,7 +70,7 @@ func writeClusterConfig(w io.Writer, all admin.ClusterConfig) {
 		fmt.Fprintln(w, "SETTING\tVALUE")
 	}
 	for _, path := range slices.Sorted(maps.Keys(all.Values)) {
-		fmt.Fprintf(w, "%s\t%s\n", path, all.Values[path])
+		fmt.Fprintf(w, "%s\t%s\n", path, config.Masked(path, all.Values[path]))
 	}
 	if notes := configNotes(all); len(notes) > 0 {
 		fmt.Fprintf(w, "\n%s\n", strings.Join(notes, "\n"))
@@ -91,7 +91,8 @@ func configNotes(all admin.ClusterConfig) (notes []string) {
 		}
 		for _, path := range slices.Sorted(maps.Keys(all.Values)) {
 			if own, ok := n.Settings[path]; ok && config.Origin(own.Origin).Local() && own.Value != all.Values[path] {
-				notes = append(notes, fmt.Sprintf("Node %s keeps %s = %q from its %s.", name, path, own.Value, own.Origin))
+				notes = append(notes, fmt.Sprintf("Node %s keeps %s = %q from its %s.",
+					name, path, config.Masked(path, own.Value), own.Origin))
 			}
 		}
 		if len(n.Restart) > 0 {

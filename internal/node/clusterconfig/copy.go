@@ -163,8 +163,9 @@ func (c *Copy) Findings(time.Time) (all []health.Finding) {
 		return unusable(err)
 	}
 	for _, s := range next.Overridden() {
-		all = append(all, health.Found(health.Healthy, "setting-overridden", s.Path, strconv.Quote(next.Text(s)),
-			strconv.Quote(next.Cluster.Values[s.Path])).About(s.Path))
+		own := strconv.Quote(config.Masked(s.Path, next.Text(s)))
+		stored := strconv.Quote(config.Masked(s.Path, next.Cluster.Values[s.Path]))
+		all = append(all, health.Found(health.Healthy, "setting-overridden", s.Path, own, stored).About(s.Path))
 	}
 	if paths := c.loaded.RestartNeeded(&next.Config); len(paths) > 0 {
 		all = append(all, health.Found(health.Degraded, "restart-needed", strings.Join(paths, ", ")).

@@ -21,7 +21,7 @@ func (l *Loaded) WriteTOMLWithOrigins() []byte {
 			return ""
 		}
 		if stored, ok := l.Cluster.Values[s.Path]; ok && origin.Local() && stored != l.Text(s) {
-			return fmt.Sprintf("# from the %s; the cluster has %s\n", origin, tomlString(stored))
+			return fmt.Sprintf("# from the %s; the cluster has %s\n", origin, tomlString(Masked(s.Path, stored)))
 		}
 		return fmt.Sprintf("# from the %s\n", origin)
 	})
