@@ -86,6 +86,8 @@ type root struct {
 	Wake        int64 `json:"wake,omitempty"`
 	Reminded    int   `json:"reminded,omitempty"`
 	RemindedDay int64 `json:"reminded_day,omitempty"`
+	// PlannedAt is the latest time from which reminders were planned, in Unix seconds. It needs format.Six.
+	PlannedAt int64 `json:"planned_at,omitempty"`
 }
 
 // counts are of one collection.

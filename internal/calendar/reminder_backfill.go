@@ -27,7 +27,8 @@ func (a *account) lacksPlans(h *head) bool {
 }
 
 func (a *account) needsBackfill(ctx context.Context) bool {
-	return a.find(a.lacksPlans) != nil && a.s.o.People.HasFormat(format.Five) && !quorum.IsStale(ctx)
+	isDue := a.plannedInFuture() || a.find(a.lacksPlans) != nil
+	return isDue && a.s.o.People.HasFormat(format.Five) && !quorum.IsStale(ctx)
 }
 
 // backfillWhileAway plans the calendars that open without their owner's key.
@@ -48,6 +49,9 @@ func (a *account) backfillWhileAway(ctx context.Context) error {
 
 // backfillPlans goes on where the last step has stopped. It changes no event, so clients have nothing to sync.
 func (t *step) backfillPlans(ctx context.Context) error {
+	if t.plannedInFuture() {
+		t.restartBackfill()
+	}
 	rows, parsed := 0, 0
 	isFull := func() bool { return rows == maxBackfillRows || parsed == maxBackfillPlans || t.isFull() }
 	upcoming := Range{From: t.now.Add(-ical.MaxAlarmOffset)}

@@ -123,6 +123,7 @@ func (t *step) planReminders(ctx context.Context, h *head, old *entry, d *draft,
 	if err != nil || timing == nil || !h.takesInvitations() || d.event.Kind != "VEVENT" || !mentionsAlarm(&d.entry) {
 		return err
 	}
+	t.notePlanning()
 	if !d.touches(Range{From: t.now.Add(-ical.MaxAlarmOffset)}) || !t.s.o.People.HasFormat(format.Five) {
 		return nil
 	}
@@ -244,6 +245,7 @@ func (t *step) followUpdate(ctx context.Context, h *head, name string, m *messag
 	if err != nil {
 		return unlessFinal(err)
 	}
+	t.notePlanning()
 	t.deletePlan(h, name, before)
 	if times != nil {
 		t.savePlan(h, name, &reminderPlan{After: t.resumeAfter(before), Organizer: before.Organizer, times: times})

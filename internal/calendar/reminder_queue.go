@@ -244,6 +244,7 @@ func (t *step) advancePlan(ctx context.Context, one duePlan, now time.Time) erro
 		return unlessFinal(err)
 	}
 	t.deletePlan(h, one.name, plan)
+	t.notePlanning()
 	plan.After = now.Unix()
 	t.savePlan(h, one.name, plan)
 	return nil

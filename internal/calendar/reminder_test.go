@@ -246,3 +246,16 @@ func TestImportedAndRestoredEventsAreRemindedOfOnce(t *testing.T) {
 	w.Home("ada")
 	w.is(w.remindAt(6), untitled)
 }
+
+func TestEventsSavedUnderAClockThatWasAheadAreReminded(t *testing.T) {
+	const year = 365 * 24 * time.Hour
+	w := newReminderWorld(t)
+	w.Pass(year)
+	w.put(w.Calendar("ada"), "once", w.in(2), alarm)
+	w.put(w.Calendar("ada"), "daily", w.in(5), "RRULE:FREQ=DAILY", alarm)
+	w.Pass(-year)
+	for _, hour := range []int{2, 5, 29} {
+		w.Calendar("ada") // a sealed calendar is planned during its owner's requests
+		w.is(w.remindAt(hour), untitled)
+	}
+}
