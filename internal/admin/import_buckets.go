@@ -28,7 +28,9 @@ type BucketDetails struct {
 	Rights []KeyGrant `json:"rights,omitempty"`
 	// Settings are the documents that it has.
 	Settings map[Setting]string `json:"settings,omitempty"`
-	// OtherSettings name the documents that it has and that only S3 can set, such as "acl".
+	// ACL is absent from the answers of older nodes.
+	ACL *BucketACL `json:"acl,omitempty"`
+	// OtherSettings name the documents that it has and that Settings lacks, such as "acl".
 	OtherSettings []string `json:"other_settings,omitempty"`
 	// WebDomain is the domain below which every site of the cluster has a name.
 	WebDomain string `json:"web_domain"`
@@ -36,6 +38,27 @@ type BucketDetails struct {
 	Domains      []string `json:"domains,omitempty"`
 	PasswordHash string   `json:"password_hash,omitempty"`
 	Frozen       string   `json:"frozen,omitempty"`
+}
+
+// ACLGrant is one entry of an S3 access control list.
+type ACLGrant struct {
+	// The grantee is an account, by its canonical ID, or one of S3's groups, by its URI.
+	Account    string `json:"account,omitempty"`
+	Group      string `json:"group,omitempty"`
+	Permission string `json:"permission"` // such as READ or FULL_CONTROL
+}
+
+// BucketACL is a bucket's access control list, with the setting that enables it and those of the objects.
+type BucketACL struct {
+	// Ownership is ObjectWriter or BucketOwnerPreferred. Empty: ACLs are disabled, and there are no Grants.
+	Ownership string     `json:"ownership,omitempty"`
+	Grants    []ACLGrant `json:"grants,omitempty"`
+}
+
+// ObjectACL is an object's owner and access control list.
+type ObjectACL struct {
+	Owner  string     `json:"owner,omitempty"` // a canonical ID; empty: the bucket's account
+	Grants []ACLGrant `json:"grants,omitempty"`
 }
 
 // BucketAlias is a further name of a bucket.
@@ -79,8 +102,9 @@ type ObjectInfo struct {
 	Retention    string            `json:"retention,omitempty"` // GOVERNANCE or COMPLIANCE
 	RetainUntil  time.Time         `json:"retain_until,omitzero"`
 	LegalHold    bool              `json:"legal_hold,omitempty"`
-	// HasACL reports an access control list that is not private. It is not transferred.
-	HasACL bool `json:"has_acl,omitempty"`
+	// HasACL reports an access control list that is not private. Only one that is in ACL is transferred.
+	HasACL bool       `json:"has_acl,omitempty"`
+	ACL    *ObjectACL `json:"acl,omitempty"`
 	// MD5 and SHA256 are digests of the content in hexadecimal, where they are known. An import checks MD5.
 	MD5    string `json:"md5,omitempty"`
 	SHA256 string `json:"sha256,omitempty"`

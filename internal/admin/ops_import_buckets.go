@@ -28,6 +28,11 @@ var (
 		Summary:    "Set a web site's password by its exported hash.",
 		Permission: access.AdminManageBuckets, Audit: audit.BucketImported,
 	})
+	OpImportBucketACL = declare[BucketACL, NoBody](bucketSection, Endpoint{
+		Name: "ImportBucketACL", Method: "PUT", Path: "/v1/import/buckets/{bucket}/acl",
+		Summary:    "Set a bucket's access control list and object ownership.",
+		Permission: access.AdminManageBuckets, Audit: audit.BucketImported,
+	})
 	OpBucketObjects = declare[NoBody, ObjectPage](bucketSection, Endpoint{
 		Name: "BucketObjects", Method: "GET", Path: "/v1/import/buckets/{bucket}/objects", Query: []string{"after"},
 		Summary:    "List a bucket's current objects by key.",

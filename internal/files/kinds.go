@@ -61,7 +61,7 @@ func (f *Files) Kinds() userdata.Kinds {
 			},
 			Holdings: withBucket, Grants: people.IssuedGrants(f.bucketGrants),
 			Download: userdata.LeftOut("read them with an S3 client"),
-			Export:   userdata.PartlyExported("S3 ACLs, access logging and event notifications"),
+			Export:   userdata.PartlyExported("S3 access logging and event notifications"),
 			Restore:  byBucket, Erase: userdata.EraseFunc(f.closeBuckets),
 		},
 		{

@@ -321,6 +321,12 @@ func (c *Client) ImportSitePassword(ctx context.Context, bucket string, in admin
 	return errorOf(call(ctx, c, admin.OpImportSitePassword, in, nil, bucket))
 }
 
+// ImportBucketACL calls PUT /v1/import/buckets/{bucket}/acl.
+// Set a bucket's access control list and object ownership.
+func (c *Client) ImportBucketACL(ctx context.Context, bucket string, in admin.BucketACL) error {
+	return errorOf(call(ctx, c, admin.OpImportBucketACL, in, nil, bucket))
+}
+
 // BucketObjects calls GET /v1/import/buckets/{bucket}/objects.
 // List a bucket's current objects by key.
 func (c *Client) BucketObjects(ctx context.Context, bucket, after string) (admin.ObjectPage, error) {

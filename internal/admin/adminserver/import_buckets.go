@@ -73,6 +73,7 @@ func (s *Server) bucketDetails(r *http.Request) (details admin.BucketDetails, er
 			details.OtherSettings = append(details.OtherSettings, name)
 		}
 	}
+	details.ACL = toBucketACL(b)
 	details.WebDomain = strings.TrimPrefix(s.o.Sites.Host(""), ".")
 	shown, err := site.Read(b)
 	if errors.Is(err, site.ErrNoSite) {

@@ -119,6 +119,7 @@ func sendObject(w http.ResponseWriter, r *http.Request, b *catalog.Bucket, o *st
 	}
 	defer func() { _ = content.Close() }() // it only gives memory back
 	info := toObjectInfo(&o.Version, parts)
+	info.ACL = toObjectACL(b, &o.Meta)
 	length := o.Size
 	if r.URL.Query().Get("digest") == "true" {
 		digest := sha256.New()
@@ -191,6 +192,9 @@ func (s *Server) storeImportedObject(r *http.Request) error {
 	}
 	limited.N = store.ObjectSizeMax + 1
 	options := importOptions(b, &info, &requestContent{body})
+	if err := setObjectACL(&options.Meta, info.ACL); err != nil {
+		return err
+	}
 	if options.Condition, _, err = s.importCondition(r, b, info.Key); err != nil {
 		return err
 	}

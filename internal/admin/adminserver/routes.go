@@ -108,6 +108,7 @@ func (s *Server) routes() []route {
 		handleEmpty(admin.OpRemoveBucketAlias, s.removeBucketAlias),
 		handleOut(admin.OpBucketDetails, s.bucketDetails),
 		handleIn(admin.OpImportSitePassword, s.importSitePassword),
+		handleIn(admin.OpImportBucketACL, s.importBucketACL),
 		handleOut(admin.OpBucketObjects, s.listBucketObjects),
 		handleRaw(admin.OpExportObject, http.HandlerFunc(s.exportObject)),
 		handleRaw(admin.OpImportObject, http.HandlerFunc(s.importObject)),

@@ -49,9 +49,11 @@ func (s *syncer) mapAccountIDs(ctx context.Context, accounts []sourceAccount) er
 		ids[a.Name] = a.ID
 	}
 	var pairs []string
+	s.movedAccounts = map[string]string{}
 	for _, a := range accounts {
 		if a.ID != "" && ids[a.Name] != "" && !s.isBlocked("account "+a.Name) {
 			pairs = append(pairs, a.ID, ids[a.Name])
+			s.movedAccounts[a.ID] = ids[a.Name]
 		}
 	}
 	s.accountIDs = strings.NewReplacer(pairs...)

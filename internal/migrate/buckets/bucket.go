@@ -23,6 +23,10 @@ type bucketSync struct {
 	here admin.BucketDetails
 	// siteDomains maps the domains of the cluster's sites to their buckets. Only a preview has it.
 	siteDomains map[string]string
+	// acl is from.ACL with the account IDs of this cluster.
+	acl *admin.BucketACL
+	// refusesACLs is set once a fact that restricts access control lists could not be written.
+	refusesACLs bool
 }
 
 func (s *syncer) syncBuckets(ctx context.Context, buckets []*sourceBucket) error {
@@ -78,6 +82,7 @@ func (b *bucketSync) sync(ctx context.Context) error {
 	if err != nil || b.isBlocked(b.item) {
 		return err
 	}
+	b.acl = b.mapBucketACL(b.item+": "+aclFact, b.from.ACL)
 	if b.here.Name == "" { // a preview
 		if err := b.previewNewFacts(ctx); err != nil {
 			return err
@@ -89,6 +94,7 @@ func (b *bucketSync) sync(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	b.refusesACLs = slices.ContainsFunc(m.failed, restrictsACLs)
 	if slices.Contains(m.failed, passwordFact) {
 		return errors.New("its contents stay behind, since they would be shown without the site's password")
 	}

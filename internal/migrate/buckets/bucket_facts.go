@@ -23,12 +23,13 @@ const (
 	passwordFact = "password"
 	frozenFact   = "offline"
 	quotaFact    = "quota"
+	aclFact      = "acl"
 )
 
 var allRights = []admin.Right{admin.ReadRight, admin.WriteRight, admin.OwnerRight}
 
 func bucketFacts(b admin.BucketDetails) facts {
-	f := facts{passwordFact: b.PasswordHash, frozenFact: b.Frozen}
+	f := facts{passwordFact: b.PasswordHash, frozenFact: b.Frozen, aclFact: aclFactValue(b.ACL)}
 	if !catalog.IsUnnamedBucket(b.Name) {
 		f[aliasFact+" "+b.Name] = yes
 	}
@@ -57,7 +58,7 @@ func (b *bucketSync) wantedFacts() facts {
 	wanted := admin.BucketDetails{
 		Bucket: admin.Bucket{Name: b.from.Name, Quota: b.from.Quota}, Aliases: slices.Clone(b.from.Aliases),
 		Rights: b.from.Rights, Settings: maps.Clone(b.from.Settings), PasswordHash: b.from.PasswordHash,
-		Frozen: b.from.Frozen,
+		Frozen: b.from.Frozen, ACL: b.acl,
 	}
 	if policy, ok := wanted.Settings[admin.PolicySetting]; ok {
 		wanted.Settings[admin.PolicySetting] = b.accountIDs.Replace(policy)
@@ -101,19 +102,23 @@ func (b *bucketSync) factMerge(ctx context.Context, skips func(name string) bool
 		}
 		return bucketFacts(here), err
 	}
-	return &factMerge{
+	m := &factMerge{
 		item: b.item, table: bucketRecords, id: b.from.ID, record: b.record, want: b.wantedFacts(),
 		have: bucketFacts(b.here), rank: factRank, read: read,
 		skips: func(name string) bool { return skips(name) || b.isUnmanaged(name) },
 		check: func(name, value string) error { return b.checkFact(ctx, name, value) },
-		write: func(c *adminclient.Client, name, value string) error {
-			err := b.writeFact(ctx, c, name, value)
-			if err == nil && strings.HasPrefix(name, aliasFact) && b.from.garageID() != "" {
-				_, err = read(c) // an alias may have become the bucket's name
-			}
-			return err
-		},
 	}
+	m.write = func(c *adminclient.Client, name, value string) error {
+		if name == aclFact && value != "" && slices.ContainsFunc(m.failed, restrictsACLs) {
+			return errUnrestrictedACL
+		}
+		err := b.writeFact(ctx, c, name, value)
+		if err == nil && strings.HasPrefix(name, aliasFact) && b.from.garageID() != "" {
+			_, err = read(c) // an alias may have become the bucket's name
+		}
+		return err
+	}
+	return m
 }
 
 // isUnmanaged reports a setting that the source did not tell, and the rights and aliases of a key that did not move.
@@ -122,6 +127,8 @@ func (b *bucketSync) isUnmanaged(name string) bool {
 	switch kind {
 	case settingFact:
 		return slices.Contains(b.from.unreadable, admin.Setting(subject))
+	case aclFact:
+		return b.acl == nil
 	case rightsFact:
 		return b.isBlocked("key " + subject)
 	case aliasFact:
@@ -156,6 +163,8 @@ func (b *bucketSync) writeFact(ctx context.Context, c *adminclient.Client, name,
 		_, err = c.ChangeSite(ctx, bucket, change)
 	case passwordFact:
 		err = c.ImportSitePassword(ctx, bucket, admin.SitePasswordHash{Hash: value})
+	case aclFact:
+		err = c.ImportBucketACL(ctx, bucket, *b.acl)
 	case frozenFact:
 		_, err = c.ChangeSite(ctx, bucket, admin.SiteChange{Frozen: &value})
 	case quotaFact:

@@ -68,6 +68,9 @@ func Export(ctx context.Context, run *migrate.Run, dir string) ([]Config, error)
 	if err != nil {
 		return nil, err
 	}
+	dropUnusedAccounts(listed)
+	run.Count("accounts", migrate.Created, int64(len(listed.Accounts)), 0)
+	run.Count("access keys", migrate.Created, int64(len(listed.Keys)), 0)
 	err = writeJSONFile(filepath.Join(dir, manifestFile), func(out *json.Encoder) error {
 		out.SetIndent("", "  ")
 		return out.Encode(listed)
@@ -147,7 +150,7 @@ func (e *bucketExport) writeObjectBatch(ctx context.Context, out *json.Encoder, 
 		case errors.Is(err, errNotFound): // it was deleted during the export
 		case err != nil:
 			e.run.Omit(item, err.Error())
-		case o.HasACL:
+		case o.HasACL && o.ACL == nil:
 			e.run.Omit(item, "its access control list is not exported")
 		}
 		return nil
@@ -163,6 +166,9 @@ func (e *bucketExport) writeObjectBatch(ctx context.Context, out *json.Encoder, 
 			return err
 		}
 		e.bucket.ObjectCount++
+		if list := batch[i].ACL; list != nil {
+			e.bucket.noteACL(list.Owner, list.Grants)
+		}
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -31,7 +32,13 @@ func readClusterInventory(ctx context.Context, run *migrate.Run) (listed *invent
 	if listed.Buckets, err = readBuckets(ctx, run); err != nil {
 		return nil, fmt.Errorf("read the buckets: %w", err)
 	}
-	// The account of a member who has nothing here comes back with the member, unless a policy needs its ID.
+	return listed, nil
+}
+
+// dropUnusedAccounts leaves out the account of a member who has nothing here, which comes back with the member, unless
+// a policy or an access control list needs its ID.
+func dropUnusedAccounts(listed *inventory) {
+	isInACL := map[string]bool{}
 	var policies strings.Builder
 	isUsed := map[string]bool{}
 	for _, key := range listed.Keys {
@@ -39,6 +46,7 @@ func readClusterInventory(ctx context.Context, run *migrate.Run) (listed *invent
 	}
 	for _, b := range listed.Buckets {
 		isUsed[b.Account] = true
+		maps.Copy(isInACL, b.aclAccounts)
 		policies.WriteString(b.Settings[admin.PolicySetting])
 	}
 	for _, a := range listed.Accounts {
@@ -50,11 +58,8 @@ func readClusterInventory(ctx context.Context, run *migrate.Run) (listed *invent
 		}
 	}
 	listed.Accounts = slices.DeleteFunc(listed.Accounts, func(a sourceAccount) bool {
-		return (a.Member || a.Closed) && !isUsed[a.Name] && !strings.Contains(policies.String(), a.ID)
+		return (a.Member || a.Closed) && !isUsed[a.Name] && !isInACL[a.ID] && !strings.Contains(policies.String(), a.ID)
 	})
-	run.Count("accounts", migrate.Created, int64(len(listed.Accounts)), 0)
-	run.Count("access keys", migrate.Created, int64(len(listed.Keys)), 0)
-	return listed, nil
 }
 
 func readAccounts(ctx context.Context, c *adminclient.Client) ([]sourceAccount, error) {
@@ -159,7 +164,9 @@ func readBuckets(ctx context.Context, run *migrate.Run) (buckets []*sourceBucket
 func exportedBucket(report *migrate.Report, d admin.BucketDetails) *sourceBucket {
 	item := "bucket " + d.Name
 	for _, name := range d.OtherSettings {
-		report.Omit(item+": setting "+name, "it is not exported")
+		if name != aclFact || d.ACL == nil {
+			report.Omit(item+": setting "+name, "it is not exported")
+		}
 	}
 	if older := d.Versions - d.Objects; older > 0 || d.Uploads > 0 {
 		report.Notice(item, fmt.Sprintf("only current objects are exported, not its earlier versions and "+
@@ -168,7 +175,10 @@ func exportedBucket(report *migrate.Report, d admin.BucketDetails) *sourceBucket
 	b := &sourceBucket{
 		ID: fmt.Sprintf("export/%s/%d", d.Name, d.Created.UnixMilli()), Name: d.Name, Account: d.Account,
 		Aliases: d.Aliases, Rights: d.Rights, Quota: d.Quota, Settings: d.Settings, Domains: d.Domains,
-		PasswordHash: d.PasswordHash, Frozen: d.Frozen,
+		PasswordHash: d.PasswordHash, Frozen: d.Frozen, ACL: d.ACL,
+	}
+	if d.ACL != nil {
+		b.noteACL("", d.ACL.Grants)
 	}
 	if b.Settings == nil {
 		b.Settings = map[admin.Setting]string{}

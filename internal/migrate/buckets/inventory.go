@@ -53,10 +53,14 @@ type sourceBucket struct {
 	Domains      []string                 `json:"domains,omitempty"`
 	PasswordHash string                   `json:"password_hash,omitempty"`
 	Frozen       string                   `json:"frozen,omitempty"`
+	// ACL is nil if the source does not tell it. The bucket then keeps what it has here.
+	ACL *admin.BucketACL `json:"acl,omitempty"`
 	// ObjectCount and ItemCount are the lines of an export's lists, by which one that was cut short is noticed.
 	ObjectCount int64 `json:"object_count"`
 	ItemCount   int64 `json:"item_count"`
 
+	// aclAccounts are the IDs that an export has met in access control lists.
+	aclAccounts map[string]bool
 	// unreadable are the settings that the source did not tell. They stay as they are here.
 	unreadable []admin.Setting
 	contents   bucketContents // nil: they cannot be read, which the report says

@@ -200,12 +200,17 @@ func (b *bucketSync) copyObject(ctx context.Context, item string, row *objectRow
 		}
 		return err
 	}
+	if row.source.ACL != nil && b.refusesACLs {
+		return errUnrestrictedACL
+	}
+	list := b.mapObjectACL(item, row.source.ACL)
 	var info admin.ObjectInfo
 	transfer := func(c *adminclient.Client) (err error) {
 		var content io.ReadCloser
 		if info, content, err = b.from.contents.open(ctx, row.source); err != nil {
 			return err
 		}
+		info.ACL = list
 		return consume(content, func(r io.Reader) error { return c.ImportObject(ctx, b.here.Name, info, r) })
 	}
 	if err := retryBroken(ctx, func() error { return b.run.Target.Do(ctx, transfer) }); err != nil {
@@ -213,7 +218,7 @@ func (b *bucketSync) copyObject(ctx context.Context, item string, row *objectRow
 	}
 	row.newStamp = stamp(&info.ObjectEntry)
 	b.run.Count("objects", outcome, 1, info.Size)
-	if info.HasACL {
+	if info.HasACL && list == nil {
 		b.run.Omit(item, aclOmission)
 	}
 	return nil
@@ -252,6 +257,7 @@ func (b *bucketSync) verifyObject(ctx context.Context, item string, row *objectR
 	if err != nil {
 		return err
 	}
+	want.ACL = b.mapObjectACL(item, want.ACL)
 	if unequal := unequalProperties(&want, &got); len(unequal) > 0 {
 		b.run.Differ(item, "not as at the source: "+strings.Join(unequal, ", "))
 	} else {
@@ -273,7 +279,7 @@ func unequalProperties(want, got *admin.ObjectInfo) (names []string) {
 		"WebDAV properties":   maps.Equal(want.Properties, got.Properties),
 		"storage class":       want.StorageClass == got.StorageClass,
 		"legal hold":          want.LegalHold == got.LegalHold,
-		"access control list": want.HasACL == got.HasACL,
+		"access control list": isSameACL(want, got),
 		"retention": want.Retention == "" ||
 			want.Retention == got.Retention && want.RetainUntil.Unix() == got.RetainUntil.Unix(),
 	} {

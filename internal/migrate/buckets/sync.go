@@ -36,6 +36,8 @@ type syncer struct {
 	records map[string]map[string]*ledgerRecord
 	// accountIDs turns the source's canonical account IDs in a policy into those of this cluster.
 	accountIDs *strings.Replacer
+	// movedAccounts has the same pairs, for access control lists.
+	movedAccounts map[string]string
 	// blocked holds the "account NAME" and "key ID" that did not move, or are somebody else's here. Nothing is given to
 	// them. "aliases of ID" are the local aliases of a key that the source has deleted.
 	blocked sync.Map
