@@ -121,7 +121,8 @@ type collectionRestore struct {
 	original *head
 	copy     head
 	objects  int
-	// onlyShared leaves out the events that only the owner sees in full. skipped has the keys of their index rows.
+	// onlyShared leaves out the events that only the owner sees in full, unless the new owner wrote them.
+	// skipped has the keys of their index rows.
 	onlyShared bool
 	skipped    map[string]bool
 
@@ -181,7 +182,7 @@ func (r *collectionRestore) begin(ctx context.Context) error {
 func (r *collectionRestore) copyItems(ctx context.Context) error {
 	r.skipped = map[string]bool{}
 	err := each(ctx, r.source, r.original.key(objects, ""), "", func(name string, e *entry, sealed []byte) error {
-		if r.onlyShared && e.Class != public {
+		if r.onlyShared && e.Class != public && e.Author != r.owner.ID {
 			r.skipped[r.original.key(uids, e.UID)] = true
 			r.skipped[r.original.key(timings, name)] = true
 			return nil

@@ -40,11 +40,11 @@ command is interrupted, repeat it. See docs/operate/departures.md.`,
 			}
 			return a.show(l, func(w io.Writer) { writeHoldings(w, l) })
 		}
+		defer a.printHoldings(ctx, client, noun, args[0], "These were not handed over:")
 		l, err := client.HandOver(ctx, args[0], choice)
 		if err != nil {
 			return err
 		}
-		defer a.printHoldings(ctx, client, noun, args[0], "These were not handed over:")
 		return a.show(l, func(w io.Writer) {
 			fmt.Fprintf(w, "Handed over to %s: %d\n", choice.To, len(l.Holdings))
 			for _, h := range l.Holdings {

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"grange/internal/admin/adminclient"
+	"grange/internal/identity/people"
 	"grange/internal/migrate"
 	"grange/internal/migrate/planfile"
 )
@@ -95,6 +96,9 @@ func checkReachable(ctx context.Context, client *adminclient.Client) error {
 func (a *app) runMigration(run *migrate.Run, recoveryKeyFile string, work func() error) error {
 	if recoveryKeyFile != "" {
 		key, err := a.readSecret(recoveryKeyFile)
+		if err == nil {
+			_, err = people.ParseAssociationKey(key)
+		}
 		if err != nil {
 			return fmt.Errorf("--recovery-key-file: %w", err)
 		}

@@ -321,6 +321,7 @@ close".`,
 	c.Flags().BoolVar(&yes, "yes", false, "confirm; the data cannot be recovered")
 	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		if !yes {
+			a.printHoldings(ctx, client, "person", args[0], "Others would lose these for good:")
 			return usage("all that %s has is deleted for good: say --yes if that is meant", args[0])
 		}
 		if err := client.ErasePerson(ctx, args[0]); err != nil {

@@ -270,3 +270,39 @@ func TestAGroupGetsUnaskedOnlyWhatWasSharedWithIt(t *testing.T) {
 	}
 	w.equal("handed over", names, []string{"scores", garden})
 }
+
+func TestAFolderThatDoesNotFitLeavesNoPartialCopy(t *testing.T) {
+	t.Parallel()
+	w, ctx := newFullWorld(t), t.Context()
+	dan, _, err := w.people.Create(ctx, testActor, people.NewPerson{Name: "dan", BytesMax: 10})
+	w.must(err)
+	scores := w.folder(w.bob.Account, "scores", "bach.txt", "byrd.txt")
+	w.share(scores, "", files.Recipient{Person: w.ada}, files.ReadAccess)
+	page := w.browser().logIn("ada").post("/people/"+w.bob.ID+"/close", w.handOverForm("bob", "dan", "cleo")...)
+	w.equal("the page names the quota", strings.Contains(page.text, "does not fit"), true)
+	w.equal("his buckets", len(valueOf(w.people.Belongings(ctx, dan))), 0)
+	w.must(w.people.Erase(ctx, testActor, w.bob.ID))
+	logged := slices.ContainsFunc(valueOf(w.people.AuditLog().Read(ctx, "", w.bob.ID, 99)).Entries,
+		func(e audit.Entry) bool { return e.Action == audit.HandOverFailed && e.Detail == "folder → dan" })
+	w.equal("the audit log has the failure", logged, true)
+}
+
+func TestTheNamesOfADeletedGroupStayReservedAfterAnImport(t *testing.T) {
+	t.Parallel()
+	from, to, ctx := newFullWorld(t), newListWorld(t, lists.Settings{}), t.Context()
+	from.dissolveChoir()
+	from.must(from.people.EraseGroup(ctx, testActor, from.choir.AsOwner(from.parts.Catalog.View())))
+	source := &userdata.Transfer{Owner: userdata.Owner{Catalog: from.parts.Catalog.View()}}
+	target := &userdata.Transfer{Owner: userdata.Owner{Catalog: to.parts.Catalog.View()}}
+	for i, setting := range from.people.AllKinds().SettingsOf(source.Owner) {
+		if value := valueOf(setting.Export(ctx, source)); value != nil {
+			valueOf(to.people.AllKinds().SettingsOf(target.Owner)[i].Import(ctx, target, value))
+		}
+	}
+	_, errGroup := to.people.CreateGroup(ctx, testActor, people.NewGroup{Name: "choir"})
+	_, err := to.node.MTA.AddAddress(ctx, testActor, "choir@example.org", mta.Owner{Person: to.bob.ID},
+		mta.AddressSettings{})
+	if !people.NameUsed.Matches(errGroup) || !people.MailAddressTaken.Matches(err) {
+		t.Errorf("the name: %v; the address: %v", errGroup, err)
+	}
+}

@@ -184,6 +184,8 @@ func TestSecuringAnAccountEndsEveryOpeningThatIsNotKept(t *testing.T) {
 	t.Parallel()
 	w := newFullWorld(t)
 	valueOf(w.options.Web.Sites.Create(t.Context(), "blog", w.bob.Account))
+	imported := valueOf(w.options.Web.Sites.Create(t.Context(), "concerts", w.choir.Account))
+	w.must(w.options.Files.InitGroupFolder(t.Context(), imported.Bucket, files.NoAccess))
 	works := map[people.GrantKind]func() bool{}
 	for _, kind := range slices.Sorted(maps.Keys(openings)) {
 		works[kind] = openings[kind](w)
@@ -205,6 +207,7 @@ func TestSecuringAnAccountEndsEveryOpeningThatIsNotKept(t *testing.T) {
 		t.Errorf("what the policy denies is gone: %+v", rules)
 	}
 	valueOf(w.options.Web.Sites.Site(t.Context(), "blog"))
+	valueOf(w.options.Web.Sites.Site(t.Context(), "concerts"))
 }
 
 func TestAnotherManagersShareIsNotHerGrant(t *testing.T) {

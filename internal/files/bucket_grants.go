@@ -15,6 +15,7 @@ import (
 	"grange/internal/identity/userdata"
 	"grange/internal/store/access"
 	"grange/internal/store/db"
+	"grange/internal/store/lifecycle"
 	"grange/internal/web/site"
 )
 
@@ -66,7 +67,8 @@ func (f *Files) s3Grants(b *catalog.Bucket) (all []people.Grant) {
 	if access.NewRules(&f.documents, b).ListsCount() { // any object may have a public ACL then
 		add(people.GrantBucketACL, map[string][]byte{access.ACLDocument: nil, access.OwnershipDocument: nil})
 	}
-	if isWebsite(b) && (b.Config[folderDocument] != nil || !site.WasCreatedAsSite(b)) {
+	hasTrash := bytes.Contains(b.Config[lifecycle.Document], []byte(trashRule))
+	if isWebsite(b) && (IsHome(b) || hasTrash || !site.WasCreatedAsSite(b)) {
 		add(people.GrantBucketWebsite, map[string][]byte{websiteDocument: nil})
 	}
 	for _, g := range b.Grants {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/object"
@@ -20,9 +21,6 @@ import (
 )
 
 // This file lists the folders that others lose at a departure, and hands them over.
-
-// errNoManager reports a group that has nobody by whose rights a share could hold.
-var errNoManager = phrase.NewError(phrase.InUse, "hand-over.no-manager", "")
 
 // clientBuckets lists an owner's folders, sites and S3 buckets.
 func clientBuckets(o userdata.Owner) ([]*catalog.Bucket, error) {
@@ -151,7 +149,7 @@ func (f *Files) managerOf(ctx context.Context, groupID, preferred string) (strin
 	}
 	manager, err := people.Snapshot{View: f.o.Catalog.View()}.FirstActive(g.Managers, "")
 	if manager == "" {
-		return "", cmp.Or(err, errNoManager)
+		return "", cmp.Or[error](err, &phrase.Error{Kind: phrase.InUse, Phrase: phrase.New("hand-over.no-manager", g.Name)})
 	}
 	return manager, nil
 }
@@ -247,6 +245,8 @@ func (f *Files) copyShare(
 		return err
 	}
 	err = f.changeFolderRecord(ctx, target.ID, func(record *folderRecord) error {
+		record.Name = strings.TrimSuffix(record.Name, incompleteSuffix)
+		record.FormerShare = outer.Key
 		record.Shares = movedShares()
 		record.adoptShares(to, issuer)
 		return nil
@@ -260,6 +260,9 @@ func (f *Files) copyShare(
 	})
 }
 
+// incompleteSuffix marks the name of a folder until copyShare has filled it.
+const incompleteSuffix = " (incomplete)"
+
 // copyTarget makes the folder for copyShare. Its bucket has the same name at each attempt, so that a copy resumes.
 func (f *Files) copyTarget(
 	ctx context.Context, b *catalog.Bucket, s *shareRecord, to userdata.Owner,
@@ -269,10 +272,20 @@ func (f *Files) copyTarget(
 	if err != nil {
 		return nil, err
 	}
+	var size int64
+	err = eachObject(ctx, f.o.Store, b, s.Path, func(e *object.ListEntry) error {
+		size += e.Size
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("measure the files: %w", err)
+	}
+	if room := f.o.Store.RoomFor(ctx, target, size); room > 0 && size > room {
+		return nil, errors.Join(store.ErrQuota, f.o.Store.DeleteBucket(ctx, target)) // which keeps one that has files
+	}
 	err = f.changeFolderRecord(ctx, target.ID, func(record *folderRecord) error {
-		name, _ := cleanFolderName(s.name(b)) // an impossible name leaves that of the bucket
-		record.Name = cmp.Or(record.Name, name)
-		record.FormerShare = s.Key
+		name, _ := cleanFolderName(s.name(b))
+		record.Name = cmp.Or(record.Name, cmp.Or(name, target.Name)+incompleteSuffix)
 		return nil
 	})
 	if err != nil {
@@ -302,6 +315,7 @@ func (f *Files) groupShareHoldings(o userdata.Owner) (all []userdata.Holding, _ 
 				if users := recipientsOf(o.Catalog, s); len(users) > 0 {
 					all = append(all, userdata.Holding{
 						Type: userdata.GroupShare, ID: s.Key, Name: s.name(b) + " (" + g.Label() + ")", Users: users,
+						NeedsPerson: true,
 						HandOver: func(ctx context.Context, _ people.Actor, to userdata.Owner) error {
 							manager, err := f.managerOf(ctx, g.ID, to.ID)
 							if err != nil {

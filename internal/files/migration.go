@@ -136,9 +136,11 @@ func (f *Files) Migrate(ctx context.Context, by people.Actor, to MigrationTarget
 	b, err := f.o.Store.Bucket(ctx, to.Bucket)
 	if err == nil && b.Account == account || errors.Is(err, store.ErrNoBucket) && !dryRun {
 		entry.Action, entry.Detail = audit.FilesImported, to.Bucket
-		if err := f.o.People.AuditLog().RecordAccess(ctx, by, entry); err != nil {
-			return nil, fmt.Errorf("write the audit log: %w", err)
+		auditErr := f.o.People.AuditLog().RecordAccess(ctx, by, entry)
+		if auditErr != nil && errors.Is(err, store.ErrNoBucket) {
+			return nil, fmt.Errorf("write the audit log: %w", auditErr)
 		}
+		f.logFailure(ctx, "audit the import into bucket "+to.Bucket, auditErr) // a gateway cannot write the entry
 	}
 	switch {
 	case errors.Is(err, store.ErrNoBucket) && dryRun:

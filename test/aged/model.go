@@ -49,7 +49,11 @@ type model struct {
 
 func newModel() model {
 	return model{
-		map[string]modelMember{}, map[string]modelThing{}, map[pair]bool{}, map[pair]bool{}, map[string]string{},
+		map[string]modelMember{},
+		map[string]modelThing{},
+		map[pair]bool{},
+		map[pair]bool{},
+		map[string]string{},
 		map[pair]string{},
 	}
 }

@@ -190,6 +190,15 @@ var mailSamples = []kindSample{
 			jmap("PushSubscription/set", `"create": {"a": {"deviceClientId": "sample", "url": "`+pushURL+`"}}`)), nil, "",
 	},
 	{"spam-model", reportSpam, nil, ""},
+	{
+		"reserved-address",
+		inTurn(command("mail address add former@example.org --person keeper"),
+			command("mail address remove former@example.org")),
+		func(a *Association) string {
+			return fmt.Sprint(a.Try("mail address add former@example.org --group garden"))
+		},
+		"given to nobody else",
+	},
 	{"mail-limit", command("mail limits keeper --per-day 777"), command("mail limits keeper"), "777"},
 	{"allow-list", command("mail allow add friends.example"), command("mail allow list"), "friends.example"},
 	{

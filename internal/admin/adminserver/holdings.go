@@ -95,7 +95,7 @@ func goesWithTheRest(h userdata.Holding, from, to userdata.Owner) bool {
 	case h.HandOver == nil, h.NeedsPerson && to.IsGroup, h.Type == userdata.Bucket, h.Type == userdata.LockedFiles:
 		return false
 	case to.IsGroup && !from.IsGroup && h.NeedsAccount:
-		return h.Public || len(h.Users) == 0 || slices.Contains(h.Users, to.ID)
+		return h.Type == userdata.Site || h.Type == userdata.MailAddress || slices.Contains(h.Users, to.ID)
 	}
 	return true
 }

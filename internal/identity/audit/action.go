@@ -16,6 +16,7 @@ const (
 	GroupCreated           Action = "group created"
 	GroupDeleted           Action = "group deleted"
 	HandedOver             Action = "handed over"
+	HandOverFailed         Action = "hand-over failed"
 	GroupJoined            Action = "joined group"
 	GroupLeft              Action = "left group"
 	PasswordChanged        Action = "password changed"

@@ -17,7 +17,9 @@ const redacted = "…"
 var (
 	// publicDetails have a detail that tells a right, and nothing private. All other details about an erased person go,
 	// so a new action is redacted unless it is listed.
-	publicDetails = []Action{GroupJoined, GroupLeft, OfficeGiven, OfficeTaken, CredentialsReset, Administered}
+	publicDetails = []Action{
+		GroupJoined, GroupLeft, OfficeGiven, OfficeTaken, CredentialsReset, Administered, HandedOver, HandOverFailed,
+	}
 	// shareActions are about the recipient. Their detail begins with the name of the bucket.
 	shareActions = []Action{FilesShared, ShareRevoked, ShareLeft}
 	// invitationActions have a note about the invitee, who has no id yet.

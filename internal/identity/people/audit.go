@@ -24,7 +24,7 @@ func (e *edit) note(entry audit.Entry) {
 // Tidy moves entries of the audit log out of the catalog, forgets old invitations and requests, erases those who left
 // long ago, and gives keys to those who have none. One node does it from time to time; two do no harm.
 func (s *People) Tidy(ctx context.Context) error {
-	return errors.Join(s.deleteExpired(ctx), s.resumeGroupErasures(ctx), s.redactEarlierErasures(ctx),
+	return errors.Join(s.redactEarlierErasures(ctx), s.deleteExpired(ctx), s.resumeGroupErasures(ctx),
 		s.flushAuditLog(ctx), s.escrowMissingKeys(ctx))
 }
 

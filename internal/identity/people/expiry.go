@@ -34,8 +34,10 @@ func (s *People) eraseLate(ctx context.Context, now time.Time) error {
 			errs = append(errs, s.redateDeparture(ctx, p.ID))
 		}
 		over := p.State == Leaving && now.After(r.Ends(p.Since))
-		if over || p.hasRemains(v) {
+		if over {
 			errs = append(errs, s.Erase(ctx, theCluster, p.ID))
+		} else if p.hasRemains(v) {
+			errs = append(errs, s.finishErasure(ctx, theCluster, p))
 		}
 		return nil
 	})

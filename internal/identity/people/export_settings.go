@@ -103,11 +103,16 @@ func (e *edit) importClosure(p *Person, since *time.Time) error {
 }
 
 // earlierNames maps each login name that is no longer in use to the UUID of its person, or to "" if she was erased.
+// The name of a deleted group maps to "" too.
 func earlierNames(_ context.Context, t *userdata.Transfer) (map[string]string, error) {
 	names := map[string]string{}
 	err := nameSetting.Scan(t.Owner.Catalog, "", func(row db.Row[owner]) error {
 		if row.Value.Person == "" {
-			return nil
+			_, err := loadGroup(t.Owner.Catalog, row.Value.Group)
+			if errors.Is(err, ErrNotFound) {
+				names[row.Key] = ""
+			}
+			return ignoreNotFound(err)
 		}
 		switch p, err := loadPerson(t.Owner.Catalog, row.Value.Person); {
 		case errors.Is(err, ErrNotFound) || err == nil && p.State == Erased:

@@ -100,13 +100,13 @@ func (s *People) HandOver(
 	if err := s.CheckHandOver(ctx, from, h, to); err != nil {
 		return err
 	}
+	entry := audit.Entry{Action: audit.HandedOver, Name: from.Name, Detail: string(h.Type) + " → " + to.Name}
+	entry.Person, entry.Group = from.IDs()
 	err := s.change(ctx, by, func(e *edit) (err error) {
 		if err := e.checkDeparted(from); err != nil {
 			return err
 		}
 		// The entry comes first, so that nobody has access without it.
-		entry := audit.Entry{Action: audit.HandedOver, Name: from.Name, Detail: string(h.Type) + " → " + to.Name}
-		entry.Person, entry.Group = from.IDs()
 		e.note(entry)
 		if to.IsGroup && h.NeedsAccount {
 			to.Account, err = e.ensureGroupAccount(to.ID)
@@ -120,6 +120,10 @@ func (s *People) HandOver(
 		return err
 	}
 	err = h.HandOver(ctx, by, to)
+	if err != nil {
+		entry.Action = audit.HandOverFailed
+		err = errors.Join(err, s.auditLog.Record(ctx, by, entry))
+	}
 	if errors.Is(err, store.ErrQuota) {
 		return &phrase.Error{Kind: phrase.NoSpace, Phrase: phrase.New("hand-over.quota", h.Name, to.Name)}
 	}

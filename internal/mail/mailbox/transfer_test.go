@@ -31,7 +31,7 @@ func TestACLsAndMetadataMoveToAnotherCluster(t *testing.T) {
 	}
 	open := func(w *mailboxtest.World) (own, shared *mailbox.Mailbox) {
 		login, own := w.LogIn("ada")
-		groups, err := login.Shared(ctx)
+		groups, err := login.Shared(t.Context())
 		w.Must(err)
 		w.View(own)
 		w.View(groups[0])

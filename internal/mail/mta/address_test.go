@@ -158,6 +158,13 @@ func TestTheAddressesOfSomebodyWhoLeftForwardNothing(t *testing.T) {
 	last(w, all, 0)
 }
 
+func TestAForwardToAClosedAccountWaitsForItsHandOver(t *testing.T) {
+	w := newWorld(t)
+	w.Address("treasurer@example.org", mta.Owner{}, "ada@example.org")
+	w.Must(errOf(w.People.SetState(t.Context(), operator, w.ada.ID, people.Leaving)))
+	w.refused(w.fromFar("treasurer@example.org"), "450 4.2.1")
+}
+
 func TestTheQueueServesTheMailboxesBeyondAHundred(t *testing.T) {
 	w := newWorld(t)
 	var all []string

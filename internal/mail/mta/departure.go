@@ -154,3 +154,10 @@ func deleteSetting[T any](ctx context.Context, m *MTA, s db.Setting[T], key stri
 	_, err := s.Upsert(ctx, m.o.Catalog, key, func(*T, bool) error { return db.DeleteRow })
 	return err
 }
+
+// isLeaving reports whether an address is that of a closed account whose data is still kept.
+func isLeaving(v catalog.View, address string) bool {
+	personID, _ := PersonAt(v, address) // what cannot be read fails the next look-up too
+	p, err := people.Snapshot{View: v}.Person(personID)
+	return err == nil && p.State == people.Leaving
+}

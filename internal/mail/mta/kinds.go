@@ -21,9 +21,15 @@ func (m *MTA) Kinds(mailboxes *mailbox.Service) userdata.Kinds {
 			Storage:  userdata.Storage{Settings: []db.Schema{addressSettings, userdata.Opaque(ownedSetting)}},
 			Holdings: userdata.HoldingsFunc(m.addressHoldings), Grants: people.IssuedGrants(m.forwardGrants),
 			Download: userdata.DownloadFunc(downloadAddresses),
-			Export:   userdata.PartlyExported("notes, removed addresses, and the mark that makes an address a throw-away one"),
+			Export:   userdata.PartlyExported("notes, and the mark that makes an address a throw-away one"),
 			Restore:  userdata.RevokedStays, Erase: userdata.EraseFunc(m.eraseAddresses), Rotation: userdata.NoSecrets,
 		},
+		userdata.ClusterKind(userdata.Kind{
+			Name: "reserved-address", Title: "Former mail addresses, which nobody else gets",
+			Export: userdata.CarriedSettings{
+				userdata.Carry("reserved-addresses", userdata.OfAssociation, reservedAddresses, m.reserveAddresses),
+			},
+		}),
 		{
 			Name: "mail-domain", Title: "Mail domains' settings and DKIM keys",
 			Storage:  userdata.Storage{Settings: []db.Schema{domainSettings, cutoverSettings, heldSettings}},

@@ -226,6 +226,9 @@ func (r *router) expand(d *Domain, p path, via string, depth int) error {
 				return failure
 			}
 			reached = reached || failure == nil
+			if failure != nil && isLeaving(r.view, to) { // senders keep the mail until the address is handed over
+				failure = errForwardLapsed
+			}
 		}
 	}
 	if reached {

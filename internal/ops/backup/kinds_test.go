@@ -1,6 +1,7 @@
 package backup_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/files"
+	"grange/internal/identity/people"
 	"grange/internal/mail/mailbox"
 	"grange/internal/mail/mailbox/filter"
 	"grange/internal/mail/mailbox/mailboxtest"
@@ -97,4 +99,17 @@ func TestARestoredGroupFolderIsAsOpenAsTheOriginal(t *testing.T) {
 		}
 	}
 	same(t, "what a member gets", strings.Join(got, " "), "drafts/file:write minutes/file:read")
+}
+
+func TestTheRestoreOfABucketDoesNotBringAnErasedPersonBack(t *testing.T) {
+	t.Parallel()
+	a, ctx := newAssociation(t, newWorld(t, storetest.New(t), t.TempDir()).init()), t.Context()
+	ada := a.mail.Person("ada")
+	a.put(a.bucketOf(ada, "papers"), "file", content(1, 10))
+	a.backup()
+	_, err := a.mail.People.SetState(ctx, mailboxtest.Operator, ada.ID, people.Leaving)
+	a.must(errors.Join(err, a.mail.People.Erase(ctx, mailboxtest.Operator, ada.ID)))
+	if _, err := a.job().Restore(ctx, backup.RestoreOptions{Bucket: "papers"}); !errors.Is(err, catalog.ErrInvalid) {
+		t.Errorf("got %v", err)
+	}
 }

@@ -326,6 +326,8 @@ func (r *restore) one(ctx context.Context, o RestoreOptions) error {
 		if owner, err = v.AccountByName(o.Account); err != nil {
 			return err
 		}
+	} else if p, _ := r.peopleIn().PersonByName(ctx, owner.Name); p != nil && p.State == people.Erased {
+		return fmt.Errorf("%w: the bucket's owner %s was erased: name another one with --account", catalog.ErrInvalid, p.Name)
 	} else if err := r.o.Catalog.ImportAccount(ctx, owner); err != nil {
 		return fmt.Errorf("restore the account of the bucket: %w; name another one with --account", err)
 	}

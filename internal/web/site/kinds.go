@@ -37,9 +37,9 @@ func (s *Sites) Kinds() userdata.Kinds {
 	}}
 }
 
-// WasCreatedAsSite reports whether Sites.Create made a bucket, which then never held private files.
+// WasCreatedAsSite reports whether a bucket was made or configured by this package, and not only by S3.
 func WasCreatedAsSite(b *catalog.Bucket) bool {
-	return bytes.Contains(b.Config[lifecycle.Document], []byte(releasesRule))
+	return b.Config[document] != nil || bytes.Contains(b.Config[lifecycle.Document], []byte(releasesRule))
 }
 
 // sitesOf lists the sites of an owner whose account may be gone.
