@@ -3,8 +3,12 @@
 package aged
 
 import (
+	"cmp"
 	"flag"
+	"fmt"
 	"net/http"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +16,7 @@ import (
 	"time"
 
 	"grange/internal/node"
+	"grange/test/cluster/fleet"
 )
 
 var (
@@ -20,17 +25,60 @@ var (
 	pebble  = flag.String("aged.pebble", "", "the ACME test CA")
 	seed    = flag.Uint64("aged.seed", 1, "seed of the events")
 	rounds  = flag.Int("aged.rounds", 1, "how often each event happens")
+
+	loopbackForm = flag.Bool("aged.loopback", false, "run without namespaces, and leave out what needs them")
 )
+
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if err := Confine(*loopbackForm); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	m.Run()
+}
+
+func isolatedFormOnly(t *testing.T, reason string) {
+	t.Helper()
+	if *loopbackForm {
+		t.Skip("make test-system: " + reason)
+	}
+}
+
+// skipPart reports a part of a test as skipped, and lets the rest go on.
+func skipPart(t *testing.T, name, reason string) {
+	t.Run(name, func(t *testing.T) { t.Skip(reason) })
+}
+
+// possibleEvents are all, but for the clock leap on a machine that cannot shift the clock of a process.
+func possibleEvents(t *testing.T) []Event {
+	events := slices.Concat(EverydayEvents, RareEvents)
+	probe := exec.CommandContext(t.Context(), *current, "version")
+	if err := fleet.StartWithClock(probe, time.Hour); err != nil {
+		skipPart(t, clockLeap, err.Error())
+		return slices.DeleteFunc(events, func(e Event) bool { return e.Name == clockLeap })
+	}
+	if err := probe.Wait(); err != nil {
+		t.Fatal(err)
+	}
+	return events
+}
 
 func TestNothingChangesHandsByAccident(t *testing.T) {
 	t.Parallel()
 	began := time.Now()
 	t.Logf("repeat with -aged.seed=%d -aged.rounds=%d", *seed, *rounds)
-	a := New(t, Programs{Current: *current, Earlier: *earlier, Pebble: *pebble}, *seed)
+	if *loopbackForm {
+		skipPart(t, "samples that need a network", "make test-system: "+strings.Join(isolatedKinds, ", "))
+	}
+	if *earlier == "" {
+		skipPart(t, "past of the earlier release", "make test-system: needs a clone with the whole history")
+	}
+	a := New(t, Programs{Current: *current, Earlier: cmp.Or(*earlier, *current), Pebble: *pebble}, *seed)
 	a.CheckSamples()
 	a.Check()
 	a.CheckDrill(node.Kinds())
-	events := slices.Repeat(slices.Concat(EverydayEvents, RareEvents), *rounds)
+	events := slices.Repeat(possibleEvents(t), *rounds)
 	a.random.Shuffle(len(events), func(i, j int) { events[i], events[j] = events[j], events[i] })
 	for _, event := range events {
 		t.Logf("%3.0f s: %s", time.Since(began).Seconds(), event.Name)
@@ -45,6 +93,7 @@ func TestNothingChangesHandsByAccident(t *testing.T) {
 
 // The earlier release's own restore gives the ids of a link, a domain and a PostgreSQL cluster to other buckets.
 func TestReferencesFromTheEarlierReleaseHoldOrFailClosed(t *testing.T) {
+	isolatedFormOnly(t, "upgrades a cluster of its own")
 	t.Parallel()
 	a := newAssociation(NewCluster(t, *earlier), 0)
 	a.addMember(steward)

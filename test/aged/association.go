@@ -58,7 +58,9 @@ func New(t *testing.T, programs Programs, seed uint64) *Association {
 
 	a.Program = programs.Current
 	a.Restart()
-	a.FinishUpgrade()
+	if programs.Earlier != programs.Current {
+		a.FinishUpgrade()
+	}
 	a.join("bob", "choir") // whose "Documents" is older than the one that he knows
 	a.makeSamples(true)
 	a.Grow()

@@ -118,6 +118,7 @@ func (l *memberLaptop) holds() []string {
 // vdirsyncer reads no sync token, and cannot tell a lost event from a deleted one. It keeps its events only because the
 // member deletes its status, as the manual says.
 func TestAttachedClientsLoseNothingOnTheirDisks(t *testing.T) {
+	isolatedFormOnly(t, "needs nextcloudcmd, mbsync and vdirsyncer")
 	t.Parallel()
 	a := newAssociation(NewCluster(t, *current), 0)
 	a.addMember(steward)
@@ -157,6 +158,7 @@ func TestAttachedClientsLoseNothingOnTheirDisks(t *testing.T) {
 }
 
 func TestEachProtocolFollowsTheGenerationAndNotTheUpgrade(t *testing.T) {
+	isolatedFormOnly(t, "upgrades a cluster of its own")
 	t.Parallel()
 	a := newAssociation(NewCluster(t, *earlier), 0)
 	a.addMember(steward)

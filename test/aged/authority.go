@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -15,8 +14,12 @@ import (
 	"testing"
 )
 
-// startAuthority runs an ACME CA that validates nothing, and returns the flags with which nodes use it.
+// startAuthority runs an ACME CA that validates nothing, and returns the flags with which nodes use it. The
+// loopback form has none.
 func startAuthority(t *testing.T, pebble string) (flags []string, stop func()) {
+	if isLoopbackForm {
+		return nil, func() {}
+	}
 	c := &Cluster{T: t}
 	donor := httptest.NewTLSServer(nil) // has a certificate for 127.0.0.1
 	donor.Close()
@@ -47,7 +50,7 @@ func (c *Cluster) forwardPort80() (stop func()) {
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: c.Address("web")})
 	server := &httptest.Server{Config: &http.Server{Handler: proxy}}
 	c.Await("port 80", func() (err error) {
-		server.Listener, err = new(net.ListenConfig).Listen(c.Context(), "tcp", loopback(80))
+		server.Listener, err = listenAt(80)
 		return err
 	})
 	server.Start()

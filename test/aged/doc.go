@@ -3,5 +3,5 @@
 //
 // [New] builds it. Each [Event] changes the cluster and a small model alike, and [Association.Check] compares the two
 // through the protocols that members and visitors use. Run the tests with scripts/aged-test.sh, which provides the
-// programs and a network namespace that has only loopback.
+// programs. [Confine] describes its two forms.
 package aged

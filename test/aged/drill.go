@@ -24,7 +24,7 @@ func (a *Association) CheckDrill(kinds userdata.Kinds) {
 	}
 	for _, kind := range kinds {
 		hasRecords := len(kind.Settings)+len(kind.Rows) > 0
-		if hasRecords && report.Kinds[kind.Name] == 0 && !slices.Contains(machineKinds, kind.Name) {
+		if hasRecords && report.Kinds[kind.Name] == 0 && !slices.Contains(machineKinds, kind.Name) && !isLeftOut(kind.Name) {
 			a.Errorf("the backup has no record of the kind %s", kind.Name)
 		}
 	}

@@ -49,9 +49,11 @@ var EverydayEvents = []Event{
 	{"hand over a folder and delete its group", (*Association).dissolveGroup},
 }
 
+const clockLeap = "clock leap"
+
 // RareEvents are what happens to a whole cluster.
 var RareEvents = []Event{
-	{"clock leap", (*Association).leapClock},
+	{clockLeap, (*Association).leapClock},
 	{"restore onto a used node", func(a *Association) { a.RestoreLosing(a.liveOn) }},
 	{"forced recovery", func(a *Association) { a.RecoverLosing(a.liveOn) }},
 	{"export and import", (*Association).exportAndImport},

@@ -32,9 +32,16 @@ var samples = slices.Concat(peopleSamples, fileSamples, mailSamples, calendarSam
 // newKinds are those that the earlier release cannot store.
 var newKinds = []string{"mount-name"}
 
+// isolatedKinds have samples that make nodes use ACME or DNS, or send mail or push messages.
+var isolatedKinds = []string{
+	"certificate", "dns-zone", "dns-provider", "mail-route", "mail-queue", "browser-push", "mail-push", "calendar-push",
+}
+
+func isLeftOut(kind string) bool { return isLoopbackForm && slices.Contains(isolatedKinds, kind) }
+
 func (a *Association) makeSamples(isUpgraded bool) {
 	for _, s := range samples {
-		if slices.Contains(newKinds, s.kind) != isUpgraded {
+		if slices.Contains(newKinds, s.kind) != isUpgraded || isLeftOut(s.kind) {
 			continue
 		}
 		if s.make != nil {
@@ -49,7 +56,7 @@ func (a *Association) makeSamples(isUpgraded bool) {
 // CheckSamples reads the sample of each kind.
 func (a *Association) CheckSamples() {
 	for _, s := range samples {
-		if s.read == nil {
+		if s.read == nil || isLeftOut(s.kind) {
 			continue
 		}
 		got := s.read(a)

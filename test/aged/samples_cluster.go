@@ -16,6 +16,8 @@ import (
 
 const siteDomain = "blog.example.com"
 
+var closedURL = "http://" + closedAddress
+
 var affairsSamples = []kindSample{
 	{"office", inTurn(form("/affairs?do=turn", "turn", "on"), appointTreasurer), page("/books"), "sample-dues"},
 	{
@@ -54,9 +56,9 @@ var clusterSamples = []kindSample{
 	{"backup", func(a *Association) string { return a.Backup() }, nil, ""},
 	{"site", deploySite, readSite, "sample-site"},
 	{"certificate", nil, matching(`serial \d+`, readSite), ""},
-	{"route", command("route add wiki.example.com --to http://127.0.0.1:9"), command("route list"), "wiki.example.com"},
-	{"webhook", command("webhook set sample-hook --url http://127.0.0.1:9"), command("webhook list"), "sample-hook"},
-	{"alert", command("alert add webhook sample-pager --url http://127.0.0.1:9"), command("alert list"), "sample-pager"},
+	{"route", command("route add wiki.example.com --to " + closedURL), command("route list"), "wiki.example.com"},
+	{"webhook", command("webhook set sample-hook --url " + closedURL), command("webhook list"), "sample-hook"},
+	{"alert", command("alert add webhook sample-pager --url " + closedURL), command("alert list"), "sample-pager"},
 	{
 		"dns-zone", inTurn(command("dns zone add example.org"), command("dns record add x.example.org TXT sample-record")),
 		command("dns record list example.org --own"), "sample-record",
@@ -70,14 +72,19 @@ var clusterSamples = []kindSample{
 }
 
 func deploySite(a *Association) string {
-	defer a.forwardPort80()()
+	if !isLoopbackForm {
+		defer a.forwardPort80()()
+	}
 	a.Run("site create blog --account keeper --domain", siteDomain)
 	a.Run("site deploy", filepath.Dir(a.File("index.html", "sample-site")), "blog")
 	return readSite(a)
 }
 
-// readSite returns the site's first page, and the serial number of its certificate.
+// readSite returns the site's first page, and the serial number of its certificate if it has one.
 func readSite(a *Association) (shown string) {
+	if isLoopbackForm {
+		return a.OK(a.Request("web", http.MethodGet, "/", "", "Host", siteDomain))
+	}
 	a.Await("a certificate", func() (err error) {
 		a.connected("web-tls", func(raw net.Conn) {
 			conn := tls.Client(raw, &tls.Config{ServerName: siteDomain, InsecureSkipVerify: true})

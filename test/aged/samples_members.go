@@ -202,7 +202,7 @@ var mailSamples = []kindSample{
 	{"mail-limit", command("mail limits keeper --per-day 777"), command("mail limits keeper"), "777"},
 	{"allow-list", command("mail allow add friends.example"), command("mail allow list"), "friends.example"},
 	{
-		"mail-route", command("mail relay set example.com --relay smtp://127.0.0.1:9"),
+		"mail-route", command("mail relay set example.com --relay smtp://" + closedAddress),
 		command("mail relay list"), "example.com",
 	},
 	{"mail-queue", submitMail, command("mail queue"), "example.com"},

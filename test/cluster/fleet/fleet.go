@@ -143,15 +143,23 @@ func (f *Fleet) Form(ctx context.Context) error {
 	return nil
 }
 
+// pollDelay grows with the time that a wait has lasted: an attempt often starts a process, which takes 50 ms of CPU.
+func pollDelay(began time.Time) time.Duration {
+	return min(max(time.Since(began)/4, 100*time.Millisecond), time.Second)
+}
+
+// Backoff sleeps between two attempts of a wait.
+func Backoff(began time.Time) { time.Sleep(pollDelay(began)) }
+
 // eventually asks again and again, until the fleet's patience ends.
 func (f *Fleet) eventually(ctx context.Context, holds func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, f.c.Patience)
 	defer cancel()
-	for !holds() {
+	for began := time.Now(); !holds(); {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(100 * time.Millisecond):
+		case <-time.After(pollDelay(began)):
 		}
 	}
 	return nil
