@@ -1,12 +1,14 @@
 package disk
 
+import "grange/internal/cluster/block"
+
 // State is what a directory can do.
 type State string
 
 const (
 	// StateOK takes reads and writes.
 	StateOK State = "ok"
-	// StateFull has only its reserve left: no Puts of new blocks.
+	// StateFull has no room for a large block beside its reserve.
 	StateFull State = "full"
 	// StateReadOnly met an I/O error and takes no writes until the next start.
 	StateReadOnly State = "read-only"
@@ -42,7 +44,8 @@ func (d *dir) stats() DirStats {
 		Disk: d.disk, State: StateOK, Space: d.space(), Reserve: d.reserve, Draining: d.draining.Load(),
 		Drained: d.drained.Load(),
 	}
-	if st.Space.Free < d.reserve {
+	// Puts stop short of the reserve, so on a disk that nothing else writes to, the free space never falls below it.
+	if st.Space.Free-min(block.SizeMax, d.segmentBytes)-headerSizeMax < d.reserve {
 		st.State = StateFull
 	}
 	if f := d.failed.Load(); f != nil {
