@@ -13,7 +13,7 @@ import (
 )
 
 func (a *app) accountCommand() *cobra.Command {
-	return a.onNode(group("account", "Manage S3 accounts, which own buckets and access keys",
+	return a.onNode(identityGroup("account", "Manage S3 accounts, which own buckets and access keys",
 		a.accountCreateCommand(), a.accountListCommand(), a.accountShowCommand(), a.accountRenameCommand(),
 		a.accountNewBucketsCommand(), a.accountQuotaCommand(), a.accountDeleteCommand()))
 }
@@ -21,7 +21,7 @@ func (a *app) accountCommand() *cobra.Command {
 func (a *app) accountCreateCommand() *cobra.Command {
 	var n admin.NewAccount
 	c := &cobra.Command{
-		Use: "create NAME", Short: "Create an account", Args: exactly("NAME"),
+		Use: "create NAME", Short: "Create an S3 account, such as for an application", Args: exactly("NAME"),
 		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			n.Name = args[0]
 			account, err := c.CreateAccount(ctx, n)

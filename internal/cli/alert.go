@@ -33,10 +33,6 @@ Monday.
 Secrets are read from files, or from standard input with "-". If the URL itself
 is secret, use --url-file. A mail target without a URL uses the cluster's own
 mail server.`,
-		Example: "  grange alert add ntfy phone --url-file topic.txt --language fr\n" +
-			"  grange alert add matrix room --url https://matrix.example.org --to '#ops:example.org' --secret-file -\n" +
-			"  grange alert add mail board --url smtps://mail.example.org --user cloud --secret-file password.txt \\\n" +
-			"    --from cloud@example.org --to ada@example.org,bob@example.org",
 	}
 	f := c.Flags()
 	f.StringVar(&s.URL, "url", "", "`URL` of the webhook, ntfy topic, Matrix homeserver or SMTP relay")

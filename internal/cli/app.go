@@ -34,9 +34,7 @@ type app struct {
 
 // main runs one command and returns the exit code.
 func (a *app) main(ctx context.Context, args []string) int {
-	root := a.root()
-	root.SetArgs(args)
-	err := root.ExecuteContext(ctx)
+	err := execute(ctx, a.root(), args)
 	switch {
 	case err == nil:
 	case a.json || slices.Contains(args, "--json"): // which may stand behind what was wrong
@@ -59,9 +57,7 @@ func (a *app) root() *cobra.Command {
 replicated, S3-compatible storage that spans several sites.
 
 Run "grange server" to start a node, "grange setup" to prepare it for
-production, and "grange status" to check the cluster.
-
-` + exitHelp,
+production, and "grange status" to check the cluster.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.ArbitraryArgs, // holder says what is wrong with them
@@ -88,6 +84,14 @@ production, and "grange status" to check the cluster.
 		a.inspectCommand(), a.benchCommand(), a.presignCommand(), a.versionCommand(),
 	)
 	a.complete(root)
+	root.InitDefaultHelpCmd()
+	root.InitDefaultCompletionCmd()
+	for _, c := range commandTree(root) {
+		groupSubcommands(c)
+		acceptSynonyms(c)
+	}
+	attachExamples(root)
+	appendRootHelp(root)
 	return root
 }
 
@@ -101,15 +105,7 @@ func group(use, short string, children ...*cobra.Command) *cobra.Command {
 // holder runs a command that only holds others: alone it shows its help.
 func holder(c *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		var all []string
-		for _, child := range c.Commands() {
-			all = append(all, child.Name())
-		}
-		meant := ""
-		if name := nearest(args[0], all); name != "" {
-			meant = fmt.Sprintf("; did you mean %q?", name)
-		}
-		return usage("unknown command %q%s; see \"%s --help\"", args[0], meant, c.CommandPath())
+		return unknownCommand(c, args[0])
 	}
 	return c.Help()
 }

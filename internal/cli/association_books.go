@@ -33,8 +33,6 @@ func (a *app) membersImportCommand() *cobra.Command {
 
 Fields: reference, name, first_name, email, address, postal_code, city, country,
 people, login, vote, status, since, until, paid_until, order_date, order_state.`,
-		Example: `  grange association members import list.xlsx --dry-run
-  grange association members import list.xlsx --column 'Arrivée=since' --value 'Sympathisants=none'`,
 	}
 	flags, dryRun := addImportFlags(c), dryRunFlag(c)
 	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {

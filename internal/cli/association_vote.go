@@ -29,7 +29,6 @@ the lowest grade. A ballot file published by the console needs no flags.
 
 A table (CSV, xlsx or ods) has one ballot in each row, under a header: a column
 of grades for each candidate, or one column of answers to a motion.`,
-		Example: "  grange association vote tally ballots.txt --grades 'Excellent,Good,Fair,Poor,Reject'",
 		RunE: func(_ *cobra.Command, args []string) error {
 			from := a.in
 			if args[0] != "-" {

@@ -24,8 +24,6 @@ func (a *app) benchCommand() *cobra.Command {
 		Long: `Repeat one operation (put, get, head, list, delete or mixed) against any S3
 endpoint and report throughput and latency. The command creates the bucket and
 objects that it needs, and deletes the objects afterwards.`,
-		Example: "  grange bench put --size 4KiB --concurrency 16\n  grange bench list --objects 1000000 --size 0 --keep " +
-			"--delimiter",
 	}
 	f := c.Flags()
 	f.StringVar(&o.Endpoint, "endpoint", cmp.Or(a.getenv("AWS_ENDPOINT_URL_S3"), a.getenv("AWS_ENDPOINT_URL"),

@@ -112,7 +112,6 @@ func (a *app) configSetCommand() *cobra.Command {
 		Long: `Store one or more settings for all nodes, atomically. Separate list items with
 commas. A node's own file, environment and flags override the cluster's values.
 Nodes use the new values after a restart; see "grange config apply".`,
-		Example: "  grange config set sftp.listen=:2222 console.name='The choir'",
 		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			change := admin.ConfigChange{Set: map[string]string{}}
 			for _, arg := range args {

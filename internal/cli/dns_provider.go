@@ -33,8 +33,6 @@ run "grange dns provider apply".
 PROVIDER is cloudflare, desec, gandi, hetzner, ovh or rfc2136. For a zone that
 is delegated to the cluster, gandi-glue and ovh-glue update only its glue
 records.`,
-		Example: "  grange dns provider add gandi example.org --credentials-file token.txt\n" +
-			"  grange dns provider add rfc2136 example.org --endpoint ns1.example.org:53 --credentials-file tsig.key",
 	}
 	f := c.Flags()
 	f.StringVar(&credentialsFile, "credentials-file", "",

@@ -42,9 +42,6 @@ func (a *app) dnsRecordAddCommand() *cobra.Command {
 		Use: "add NAME TYPE VALUE...", Short: "Add a custom record", Args: atLeast("NAME", "TYPE", "VALUE"),
 		Long: `Add a record to the zone that contains NAME. Use fully qualified names. A custom
 record overrides the generated records of the same name and type.`,
-		Example: "  grange dns record add shop.example.org CNAME shops.example.net\n" +
-			"  grange dns record add example.org TXT 'site-verification=4f9a'\n" +
-			"  grange dns record add lists.example.org MX 10 mail.example.net --ttl 600",
 	}
 	ttl := c.Flags().Uint32("ttl", zonefile.DefaultTTL, "time to live in `SECONDS`")
 	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {

@@ -27,7 +27,6 @@ func (a *app) dnsZoneAddCommand() *cobra.Command {
 		Long: `Serve a zone from every node that has dns.listen set. The records for Grange's
 services are generated automatically. Enter the printed delegation at your
 registrar. If the domain is in use, import its existing records first.`,
-		Example: "  grange dns zone add example.org",
 	}
 	c.Flags().StringVar(&request.ServerDomain, "server-domain", "",
 		serverDomainHelp+" (default: that of the oldest zone, or this zone)")
@@ -151,7 +150,6 @@ func (a *app) dnsZoneChangeCommand() *cobra.Command {
 	var change admin.DNSZoneChange
 	c := &cobra.Command{
 		Use: "change DOMAIN", Short: "Enable or disable DNSSEC, or rename the name servers", Args: exactly("DOMAIN"),
-		Example: "  grange dns zone change example.org --dnssec\n  grange dns zone change example.org --dnssec=false",
 	}
 	dnssec := c.Flags().Bool("dnssec", false, "sign the zone; --dnssec=false deletes its signing key")
 	c.Flags().StringVar(&change.ServerDomain, "server-domain", "", serverDomainHelp)
@@ -204,7 +202,6 @@ func (a *app) dnsSecondaryCommand() *cobra.Command {
 		Args: exactly("DOMAIN", "SERVER"),
 		Long: `Add SERVER to the zone's name servers and allow it to transfer the zone. Its
 TSIG key is printed once, in BIND syntax.`,
-		Example: "  grange dns secondary add example.org ns2.example.net --notify 192.0.2.53",
 	}
 	add.Flags().StringArrayVar(&secondary.Notify, "notify", nil, "send NOTIFY messages to `IP`[:PORT] (repeatable)")
 	add.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {

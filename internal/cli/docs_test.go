@@ -47,8 +47,6 @@ func checkCommandLine(root *cobra.Command, line string) error {
 
 func TestCommandsInTheManualExist(t *testing.T) {
 	root := (&app{}).root()
-	root.InitDefaultHelpCmd()
-	root.InitDefaultCompletionCmd()
 	for _, wrong := range []string{"nodes list", "node lust", "node invite --valid", "backup /mnt --at 03:00"} {
 		if checkCommandLine(root, wrong) == nil {
 			t.Errorf("the check accepts %q", wrong)

@@ -13,7 +13,6 @@ import (
 func (a *app) etcdCommand() *cobra.Command {
 	return a.onNode(group("etcd", "Set up clients of the etcd API", &cobra.Command{
 		Use: "ca", Short: "Print the certificate of the cluster's CA, for TLS clients", Args: exactly(),
-		Example: "  grange etcd ca > grange-ca.pem",
 		RunE: a.called(func(ctx context.Context, c *adminclient.Client, _ []string) error {
 			ca, err := c.GetEtcdCA(ctx)
 			if err != nil {

@@ -16,7 +16,7 @@ import (
 func (a *app) groupCommand() *cobra.Command {
 	return a.onNode(group("group", "Manage groups of people",
 		a.groupCreateCommand(), a.groupListCommand(), a.groupShowCommand(), a.groupAddCommand(), a.groupRemoveCommand(),
-		a.handOverCommand("group", "choir"), a.groupDeleteCommand()))
+		a.handOverCommand("group"), a.groupDeleteCommand()))
 }
 
 func (a *app) groupCreateCommand() *cobra.Command {

@@ -14,7 +14,7 @@ import (
 )
 
 // handOverCommand makes the command for a person or a group. noun is the parent command.
-func (a *app) handOverCommand(noun, example string) *cobra.Command {
+func (a *app) handOverCommand(noun string) *cobra.Command {
 	var choice admin.HandOver
 	argument := strings.ToUpper(noun)
 	c := &cobra.Command{
@@ -25,7 +25,6 @@ that are lost when a person's account is closed or a group is deleted.
 
 With --to, hand them over. Close the account, or empty the group, first. If the
 command is interrupted, repeat it. See docs/operate/departures.md.`,
-		Example: fmt.Sprintf("  grange %s hand-over %s\n  grange %[1]s hand-over %[2]s --to bob", noun, example),
 	}
 	c.Flags().StringVar(&choice.To, "to", "", "`NAME` of the person or group that takes over")
 	c.Flags().StringArrayVar(&choice.IDs, "only", nil, "hand over only the item with this `ID` (repeatable)")

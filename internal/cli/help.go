@@ -10,6 +10,17 @@ import (
 	"grange/internal/node/config"
 )
 
+// appendRootHelp ends the root's help with what applies to many commands, so that their list comes first.
+func appendRootHelp(root *cobra.Command) {
+	standardHelp := root.HelpFunc()
+	root.SetHelpFunc(func(c *cobra.Command, args []string) {
+		standardHelp(c, args)
+		if c == root {
+			fmt.Fprintf(c.OutOrStdout(), "\n%s\n\n%s\n", identitiesHelp, exitHelp)
+		}
+	})
+}
+
 // usageByTopic is the usage text of a command that takes every setting as a flag. It lists the flags under the topics
 // of the configuration reference, where cobra would print one alphabetical list.
 func usageByTopic(c *cobra.Command) error {

@@ -42,7 +42,7 @@ func (a *app) inspectKVCommand() *cobra.Command {
 	var limit int
 	c := &cobra.Command{
 		Use: "kv [PREFIX]", Short: "Count metadata rows by keyspace, or dump those under a hexadecimal prefix",
-		Args: cobra.MaximumNArgs(1),
+		Args: optional("PREFIX"),
 	}
 	c.Flags().IntVar(&limit, "limit", 100, "maximum `NUMBER` of rows")
 	c.RunE = a.offline(func(o *datadir.Offline, args []string) error {
@@ -87,7 +87,7 @@ func (a *app) inspectRaftCommand() *cobra.Command {
 	var from uint64
 	var limit int
 	c := &cobra.Command{
-		Use: "raft [GROUP]", Short: "Show the state of all Raft groups, or the log of one", Args: cobra.MaximumNArgs(1),
+		Use: "raft [GROUP]", Short: "Show the state of all Raft groups, or the log of one", Args: optional("GROUP"),
 	}
 	c.Flags().Uint64Var(&from, "from", 0, "start at this log `INDEX`")
 	c.Flags().IntVar(&limit, "limit", 1000, "maximum `NUMBER` of entries")
@@ -181,7 +181,7 @@ func writeVersion(w io.Writer, v inspect.Version) {
 func (a *app) inspectBlockCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "block [SEGMENT]", Short: "Verify all block segments, or list the content of one segment file",
-		Args: cobra.MaximumNArgs(1),
+		Args: optional("SEGMENT"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				s, err := inspect.ReadSegment(args[0], true)

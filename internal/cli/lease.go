@@ -61,7 +61,6 @@ func (a *app) leaseHandoverCommand() *cobra.Command {
 		})
 	c.Long = `Stop a program where it runs, and wait until a standby has started it. If no
 standby answers, the program keeps running where it is.`
-	c.Example = "  grange lease handover pads --zone lyon"
 	c.Flags().StringVar(&to.Zone, "zone", "", "move it to `ZONE` (default: any other node)")
 	return c
 }

@@ -149,8 +149,6 @@ func (a *app) listCreateCommand() *cobra.Command {
 		Long: `Create a mailing list. LIST is its address, at one of the mail domains. The list
 also takes the addresses that end in -request, -subscribe, -unsubscribe, -owner
 and -bounces.`,
-		Example: "  grange list create garden@example.org --owner ada --subscription open --listed\n" +
-			"  grange list create news@example.org --owner board --posting owners --follow-members",
 	}
 	flags := listSettingFlags(c, &l.ListSettings)
 	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
@@ -169,7 +167,6 @@ func (a *app) listSetCommand() *cobra.Command {
 		Use: "set LIST", Short: "Change a mailing list's settings", Args: exactly("LIST"),
 		Long: `Change a mailing list's settings. --owner, --moderator and --poster each replace
 everyone in that role.`,
-		Example: "  grange list set garden@example.org --reply-to list --moderator ada,zoe@example.net",
 	}
 	flags := listSettingFlags(c, &s)
 	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {

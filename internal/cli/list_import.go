@@ -19,8 +19,6 @@ private unless the old settings say otherwise. docs/migrate/lists.md tells how
 to get the files.
 
 ` + findingsHelp,
-		Example: "  grange list import garden@example.org --sympa list_data/garden --archive arc/garden@example.org\n" +
-			"  grange list import garden@example.org --old-config garden.cfg --subscribers all.txt --archive garden.mbox",
 	}
 	var config lists.Config
 	flags := c.Flags()

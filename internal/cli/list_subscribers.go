@@ -35,8 +35,6 @@ again by web or mail.
 
 For existing subscribers, this approves a pending request and resumes a delivery
 that was paused or disabled by bounces.`,
-		Example: "  grange list subscribe garden@example.org zoe@example.net yan@example.net\n" +
-			"  grange list subscribe garden@example.org zoe@example.net --digest",
 	}
 	digest := c.Flags().Bool("digest", false, "send digests instead of each post")
 	paused := c.Flags().Bool("paused", false, "send no mail; the subscriber can still post and read the archive")
@@ -107,8 +105,6 @@ func (a *app) listExportCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "export LIST", Short: "Print a mailing list's subscribers as CSV, or its archive as mbox",
 		Args: exactly("LIST"),
-		Example: "  grange list export garden@example.org --subscribers > garden.csv\n" +
-			"  grange list export garden@example.org --archive > garden.mbox",
 	}
 	subscribers := c.Flags().Bool("subscribers", false, "print the subscribers as CSV")
 	archive := c.Flags().Bool("archive", false, "print the archive as mbox (mboxrd)")

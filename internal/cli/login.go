@@ -15,7 +15,7 @@ import (
 )
 
 func (a *app) loginCommand() *cobra.Command {
-	return a.onNode(group("login", "Manage OpenID Connect (OIDC) clients for single sign-on",
+	return a.onNode(identityGroup("login", "Manage applications that use single sign-on (OIDC clients)",
 		a.loginAddCommand(), a.loginListCommand(), a.loginShowCommand(), a.loginSecretCommand(), a.loginDeleteCommand()))
 }
 
@@ -26,12 +26,10 @@ func (a *app) loginAddCommand() *cobra.Command {
 		recipes = append(recipes, r.ID)
 	}
 	c := &cobra.Command{
-		Use: "add [URL]", Short: "Register an OIDC client", Args: cobra.MaximumNArgs(1),
+		Use: "add [URL]", Short: "Register an OIDC client", Args: optional("URL"),
 		Long: `Register an application as an OpenID Connect client. For a known application,
 give --recipe and its public URL; the command prints the settings to enter
 there. For any other, give the redirect URI from its documentation.`,
-		Example: "  grange login add --recipe nextcloud https://cloud.example.org\n" +
-			"  grange login add --name Wiki --redirect https://wiki.example.org/callback",
 	}
 	f := c.Flags()
 	f.StringVar(&n.Recipe, "recipe", "", "preset for a known `APPLICATION`: "+strings.Join(recipes, ", "))
@@ -48,7 +46,7 @@ there. For any other, give the redirect URI from its documentation.`,
 			n.URL = args[0]
 		}
 		if (n.Recipe == "") != (n.URL == "") {
-			return usage("a recipe and the address of the program go together: %s", c.Example)
+			return usage("a recipe and the address of the program go together; see \"%s --help\"", c.CommandPath())
 		}
 		l, err := client.CreateLoginClient(ctx, n)
 		return errors.Join(err, a.showLogin(l, err))

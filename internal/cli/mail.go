@@ -121,8 +121,6 @@ The flags replace the whole route.
 
 By default a domain uses the route of the association's first domain. If that
 has none, every node delivers directly.`,
-		Example: "  grange mail domain exit example.org --node barn --source 10.8.0.2 --host out.example.org\n" +
-			"  grange mail domain exit example.org --relay smtps://relay.example.net --user barn --password-file -",
 	}
 	f := c.Flags()
 	f.StringSliceVar(&e.Nodes, "node", nil, "`NODE` that may send (repeatable)")
@@ -209,9 +207,6 @@ func (a *app) mailAddressAddCommand() *cobra.Command {
 	var s admin.MailAddress
 	c := &cobra.Command{
 		Use: "add ADDRESS", Short: "Add an address for a person or group, or a forwarding alias", Args: exactly("ADDRESS"),
-		Example: "  grange mail address add ada@example.org --person ada\n" +
-			"  grange mail address add board@example.org --group board\n" +
-			"  grange mail address add treasurer@example.org --forward ada@example.org",
 		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) (err error) {
 			s.Address = args[0]
 			if s, err = c.AddMailAddress(ctx, s); err != nil {
@@ -229,7 +224,6 @@ func (a *app) mailAddressSetCommand() *cobra.Command {
 	var s admin.MailAddress
 	c := &cobra.Command{
 		Use: "set ADDRESS", Short: "Change an address's forwarding or allowed senders", Args: exactly("ADDRESS"),
-		Example: "  grange mail address set ada@example.org --forward ''",
 	}
 	mailAddressFlags(c, &s)
 	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {

@@ -14,8 +14,6 @@ import (
 func (a *app) mailAllowCommand() *cobra.Command {
 	add := a.mailAllowChangeCommand("add", "Accept mail from an address, a domain or a client network",
 		(*adminclient.Client).AllowMailSender)
-	add.Example = "  grange mail allow add zoe@example.net\n  grange mail allow add lists.example.net --forwarder\n" +
-		"  grange mail allow add 192.0.2.0/24"
 	return group("allow", "Manage the allow list for incoming mail",
 		add,
 		&cobra.Command{

@@ -40,7 +40,6 @@ all mail domains, and to queued mail. DESTINATION is one of:
                yahoo, apple, orange, free or gmx
   a domain     itself, and every domain whose mail server has a name in it
   fallback     any mail that a receiver has refused from the usual route`,
-		Example: "  grange mail relay set microsoft --relay smtps://relay.example.net --user barn --password-file -",
 	}
 	f := c.Flags()
 	f.StringVar(&url, "relay", "",

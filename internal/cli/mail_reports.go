@@ -23,7 +23,6 @@ func (a *app) mailTestCommand() *cobra.Command {
 the SMTP dialogue without credentials. The command waits up to 20 seconds for
 the first attempt. It ends with code 0 if the other server has accepted the
 message, 1 if it was refused, and 5 if it is still queued.`,
-		Example: "  grange mail test you@example.net",
 		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
 			test.To = args[0]
 			result, err := c.TestMail(ctx, test)

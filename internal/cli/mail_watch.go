@@ -155,7 +155,7 @@ Message-ID. Logs are kept for two weeks.`,
 func (a *app) mailLimitsCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "limits [PERSON]", Short: "Show or set rate limits for mail to external recipients",
-		Args: optional("PERSON"), Example: "  grange mail limits ada --per-hour 2000 --per-day 2000",
+		Args: optional("PERSON"),
 	}
 	hourly := c.Flags().Int("per-hour", 0, "maximum `NUMBER` of recipients per hour; 0 for the default")
 	daily := c.Flags().Int("per-day", 0, "maximum `NUMBER` of recipients per day; 0 for the default")

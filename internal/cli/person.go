@@ -18,12 +18,12 @@ import (
 )
 
 func (a *app) personCommand() *cobra.Command {
-	return a.onNode(group("person", "Manage people and their logins",
+	return a.onNode(identityGroup("person", "Manage the people who sign in: members and administrators",
 		a.personCreateCommand(), a.personInviteCommand(), a.personListCommand(), a.personShowCommand(),
 		a.personOverviewCommand(), a.personUpdateCommand(), a.personRecoverCommand(), a.personSuspendCommand(),
 		a.personStateCommand("reinstate", "Reinstate a suspended or closed person", "active"),
 		a.personStateCommand("close", "Close a person's account; the data is kept for the retention period", "leaving"),
-		a.handOverCommand("person", "ada"),
+		a.handOverCommand("person"),
 		a.personEraseCommand(), a.personExportCommand(), a.personInvitationsCommand(), a.personRequestsCommand(),
 		a.personRulesCommand(), a.personGrantsCommand()))
 }

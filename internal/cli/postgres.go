@@ -33,8 +33,6 @@ all your applications.
 
 With --from, the first member restores the backups of another cluster, which
 stays as it is.`,
-		Example: "  grange postgres create main\n" +
-			"  grange postgres create rescue --from main --time 2027-03-14T09:30:00+01:00",
 	}
 	c.Flags().IntVar(&o.Port, "port", 0,
 		"`PORT` of the primary on 127.0.0.1 at each site; the next 19 are used too (default: 5440, 5460, …)")

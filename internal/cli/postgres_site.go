@@ -100,7 +100,6 @@ func (a *app) postgresAddDatabaseCommand() *cobra.Command {
 		Args: exactly("NAME", "DATABASE"),
 		Long: `Create a database and a user of the same name, who owns it and alone may connect.
 Run it on any member. The URL works at every site. Its password is shown only once.`,
-		Example: "  sudo grange postgres add-database main synapse --locale C",
 	}
 	locale := c.Flags().String("locale", "", "the database's `LOCALE` (default: C for sorting, C.UTF-8 for case)")
 	return onPostgresMember(c, func(ctx context.Context, member *pgsite.Member, args []string) error {
@@ -118,7 +117,6 @@ func (a *app) postgresExecCommand() *cobra.Command {
 		Long: `Run a command as the database's user on a member. Its environment connects psql,
 pg_dump and pg_restore to the primary as the superuser, and gives patronictl and
 pgbackrest the cluster's configuration.`,
-		Example: "  sudo grange postgres exec main -- psql\n  sudo grange postgres exec main -- patronictl switchover",
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) < 2 || c.ArgsLenAtDash() != 1 {
 				return usage("write the cluster's name, then -- and a command: %s", c.UseLine())

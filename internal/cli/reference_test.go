@@ -19,23 +19,12 @@ const (
 	commandsPage = referenceDir + "commands.md"
 )
 
-// allCommands returns the root and every command below it, parents first.
+// allCommands returns the root and every command below it, parents first, without those that cobra provides.
 func allCommands() []*cobra.Command {
-	var all []*cobra.Command
-	var walk func(c *cobra.Command)
-	walk = func(c *cobra.Command) {
-		all = append(all, c)
-		for _, child := range c.Commands() {
-			walk(child)
-		}
-	}
-	walk((&app{environ: []string{"HOME=/home/ada"}}).root())
-	return all
+	root := (&app{environ: []string{"HOME=/home/ada"}}).root()
+	root.RemoveCommand(subcommand(root, "help"), subcommand(root, "completion"))
+	return commandTree(root)
 }
-
-// isAction reports whether a command does more than list its subcommands. It may have subcommands as well, as
-// "grange backup" does.
-func isAction(c *cobra.Command) bool { return c.HasParent() && c.Args != nil }
 
 const referenceHead = `# Command reference
 
@@ -49,8 +38,10 @@ PowerShell. Commands that talk to a node also take these flags:
 
 %s
 
-| Command | Purpose |
-| --- | --- |
+%s
+
+| Task | Command | Purpose |
+| --- | --- | --- |
 `
 
 // reference renders the page of all commands.
@@ -58,20 +49,29 @@ func reference() string {
 	var b strings.Builder
 	commands := allCommands()
 	nodeFlags := (&app{}).onNode(&cobra.Command{}).PersistentFlags()
-	fmt.Fprintf(&b, strings.ReplaceAll(referenceHead, "'", "`"), nodeFlags.FlagUsages(), exitHelp)
-	for _, c := range commands[0].Commands() {
-		fmt.Fprintf(&b, "| [%s](#grange-%[1]s) | %s |\n", c.Name(), c.Short)
+	fmt.Fprintf(&b, strings.ReplaceAll(referenceHead, "'", "`"), nodeFlags.FlagUsages(), exitHelp, identitiesHelp)
+	for _, g := range commands[0].Groups() {
+		task := g.ID
+		for _, c := range commands[0].Commands() {
+			if c.GroupID == g.ID {
+				fmt.Fprintf(&b, "| %s | [%s](#grange-%[2]s) | %s |\n", task, c.Name(), c.Short)
+				task = ""
+			}
+		}
 	}
 	for _, c := range commands[1:] {
 		heading := "###"
 		if !c.Parent().HasParent() {
 			heading = "##"
 		}
-		description := c.Long
+		description := strings.TrimSuffix(c.Long, "\n\n"+identitiesHelp)
 		if description == "" {
 			description = c.Short + "."
 		}
 		fmt.Fprintf(&b, "\n%s %s\n\n%s\n", heading, c.CommandPath(), description)
+		for _, alias := range c.Aliases {
+			fmt.Fprintf(&b, "\nAlias: `%s %s`.\n", c.Parent().CommandPath(), alias)
+		}
 		if !isAction(c) {
 			continue
 		}

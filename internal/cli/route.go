@@ -112,14 +112,6 @@ path, and leaves the others to the site or the route that has the host name.
 
 With --listen the route is a TCP route, and NAME is a label without a dot. With
 --lease the route follows the command that "grange run" runs on one site.`,
-		Example: "  grange route add chat.example.org --to http://10.0.0.5:8008 --zone berlin\n" +
-			"  grange route add wiki.example.org --to http://10.0.0.6:3000 --zone berlin --to http://10.1.0.6:3000 " +
-			"--zone lyon\n" +
-			"  grange route add example.org/_matrix --to http://10.0.0.5:8008 --zone berlin\n" +
-			"  grange route add notes.example.org --to http://127.0.0.1:8080 --login choir --login board\n" +
-			"  grange route add pad.example.org --to http://127.0.0.1:3000 --lease pad\n" +
-			"  grange route add db --listen 5432 --single-primary --health :8008/primary \\\n" +
-			"    --to 127.0.0.1:5433 --zone berlin --to 127.0.0.1:5433 --zone lyon",
 	}
 	flags := newRouteFlags(c.Flags())
 	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {

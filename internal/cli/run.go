@@ -48,8 +48,7 @@ site. What it has synced there is on a majority of the sites.
 SIGTERM and SIGINT stop the command and release the lease. SIGHUP, SIGUSR1 and
 SIGUSR2 are passed on. When the command ends by itself, the lease is released
 and its exit code is returned. See "grange lease" for managing the program.`,
-		Example: "  grange run pads --user pads -- /usr/bin/pads --port 3000",
-		Args:    checkRunArguments,
+		Args: checkRunArguments,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o, err := a.runOptions(flags, args[0], args[1:])
 			if err != nil {

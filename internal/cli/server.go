@@ -42,9 +42,6 @@ create an access key and a bucket.
 SIGINT or SIGTERM stops the node after running requests finish; a second signal
 stops it immediately. SIGUSR2 restarts it with the binary now installed at its
 path, without refusing connections.`,
-		Example: `  grange server
-  grange server --config /etc/grange/grange.toml
-  grange server --zone lyon --capacity 2TB --join -`,
 	}
 	file := configFlags(c)
 	c.RunE = func(*cobra.Command, []string) error {

@@ -68,8 +68,6 @@ func (a *app) setupCommand() *cobra.Command {
 	s := &setupRun{a: a, backup: backupTarget{a: a}}
 	c := s.backup.at(&cobra.Command{
 		Use: "setup", Short: "Set up a cluster for production, or join one", Args: exactly(), Long: setupHelp,
-		Example: "  grange setup --yes --zone lyon --people example.org --contact ada@example.net --administrator ada\n" +
-			"  grange setup --zone lille --join -",
 	})
 	f, say := c.Flags(), &s.answers
 	f.StringVar(&s.file, "config", "", "configuration `FILE` (or GRANGE_CONFIG; default: "+config.SystemFile+")")

@@ -15,7 +15,7 @@ import (
 )
 
 func (a *app) userCommand() *cobra.Command {
-	return a.onNode(group("user", "Manage an account's S3 (IAM) users and their policies",
+	return a.onNode(identityGroup("user", "Manage an account's S3 (IAM) users and their policies",
 		a.userCreateCommand(), a.userListCommand(), a.userShowCommand(), a.userDeleteCommand(),
 		group("policy", "Manage a user's IAM policies", a.userPolicyPutCommand(), a.userPolicyGetCommand(),
 			a.userPolicyDeleteCommand())))
@@ -29,7 +29,7 @@ func (a *app) ofAccount(
 	c.Flags().StringVar(&account, "account", "", "`ACCOUNT` that the user belongs to (required)")
 	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		if account == "" {
-			return usage("--account ACCOUNT is missing: users of different accounts may have the same name")
+			return usage(`--account ACCOUNT is missing: an S3 user belongs to one; for members, see "grange person"`)
 		}
 		return f(ctx, client, account, args)
 	})
@@ -38,7 +38,7 @@ func (a *app) ofAccount(
 
 func (a *app) userCreateCommand() *cobra.Command {
 	return a.ofAccount(&cobra.Command{
-		Use: "create NAME", Short: "Create a user with no permissions", Args: exactly("NAME"),
+		Use: "create NAME", Short: "Create an S3 user with no permissions", Args: exactly("NAME"),
 	}, func(ctx context.Context, c *adminclient.Client, account string, args []string) error {
 		u, err := c.CreateUser(ctx, account, admin.NewUser{Name: args[0]})
 		if err != nil {
