@@ -137,3 +137,18 @@ func TestSearchTermsFindTheirPage(t *testing.T) {
 		}
 	}
 }
+
+// diaryPhrase matches reports of what the authors did or aimed at, which do not describe the product.
+var diaryPhrase = regexp.MustCompile(`(?i)\b(untried|no test repeats|could not be obtained|what was (tested|tried)|` +
+	`(was|were|been) (not )?(tested|tried)|(was|were) not run|tested against|the goals? (is|are|was))\b|\*\*misse[ds]\*\*`)
+
+func TestTheManualIsNoDiary(t *testing.T) {
+	for name, text := range markdownPages(t) {
+		if path.Base(name) == "DESIGN.md" {
+			continue // these record the alternatives that were tried
+		}
+		for _, found := range diaryPhrase.FindAllString(strings.Join(strings.Fields(text), " "), -1) {
+			t.Errorf("%s has %q <- please state the fact, or add a row to docs/reference/tested.md", name, found)
+		}
+	}
+}
