@@ -38,7 +38,8 @@ func parseExample(example string) error {
 		return err
 	}
 	for word := range strings.FieldsSeq(c.Use) {
-		if m := longFlag.FindStringSubmatch(word); m != nil && !c.Flags().Changed(m[1]) && !c.Flags().Changed(m[1]+"-file") {
+		m := longFlag.FindStringSubmatch(word)
+		if m != nil && !c.Flags().Changed(m[1]) && !c.Flags().Changed(m[1]+"-file") {
 			return fmt.Errorf("%s is missing", word)
 		}
 	}

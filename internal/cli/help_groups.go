@@ -61,10 +61,10 @@ func groupSubcommands(c *cobra.Command) {
 // identitiesHelp tells apart the four commands whose names all suggest somebody who signs in.
 const identitiesHelp = `Which command manages what:
 
-    grange person    someone who signs in, with mail, files and calendars
-    grange account   the owner of buckets and a quota; each person has one
-    grange user      an S3 (IAM) identity within an account; it cannot sign in
-    grange login     an application that people sign in to (an OIDC client)`
+    person    someone who signs in, with mail, files and calendars
+    account   the owner of buckets and a quota; each person has one
+    user      an S3 (IAM) identity within an account; it cannot sign in
+    login     an application that people sign in to (an OIDC client)`
 
 // identityGroup is a group whose help also points to the commands that it may be mistaken for.
 func identityGroup(use, short string, children ...*cobra.Command) *cobra.Command {

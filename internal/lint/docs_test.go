@@ -140,7 +140,8 @@ func TestSearchTermsFindTheirPage(t *testing.T) {
 
 // diaryPhrase matches reports of what the authors did or aimed at, which do not describe the product.
 var diaryPhrase = regexp.MustCompile(`(?i)\b(untried|no test repeats|could not be obtained|what was (tested|tried)|` +
-	`(was|were|been) (not )?(tested|tried)|(was|were) not run|tested against|the goals? (is|are|was))\b|\*\*misse[ds]\*\*`)
+	`(was|were|been) (not )?(tested|tried)|(was|were) not run|tested against|` +
+	`the goals? (is|are|was))\b|\*\*misse[ds]\*\*`)
 
 func TestTheManualIsNoDiary(t *testing.T) {
 	for name, text := range markdownPages(t) {
