@@ -13,6 +13,7 @@ import (
 
 // Two treasurers book at the same time in two towns. Then one goes on with a phone, while a home is dark.
 func TestTreasurersInTwoTownsKeepOneBook(t *testing.T) {
+	t.Parallel()
 	const each = 20
 	c := newCluster(t)
 	var treasurers sync.WaitGroup

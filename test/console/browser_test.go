@@ -18,6 +18,7 @@ import (
 // script. Each page that they see is held against the rules of accessibility. With CONSOLE_PICTURES, a directory,
 // there are pictures of all pages afterwards, in three widths and two schemes of colours.
 func TestMembersUseTheConsoleInABrowser(t *testing.T) {
+	t.Parallel()
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, "another program")
 	}))

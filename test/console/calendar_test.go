@@ -6,6 +6,7 @@ import "testing"
 
 // Two members plan, share, publish, book a van and tidy their contacts on three real nodes, of which one is killed.
 func TestMembersPlanTogetherWhileAHomeIsDark(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.grange("group", "create", "choir", "--title", "The choir", "--account")
 	c.grange("group", "add", "choir", "ada", "--manager")
@@ -16,5 +17,6 @@ func TestMembersPlanTogetherWhileAHomeIsDark(t *testing.T) {
 }
 
 func TestMemberPlansAndPollsOnHerPhone(t *testing.T) {
+	t.Parallel()
 	browseFilled(t, "calendar_story.js")
 }

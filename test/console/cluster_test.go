@@ -15,10 +15,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"grange/test/cluster/fleet"
 )
 
 var (
@@ -53,6 +56,7 @@ type cluster struct {
 
 	t     *testing.T
 	nodes []*node
+	flags []string // of each node
 }
 
 // node is a machine of a cluster. Each has an address of its own, so that its ports are still free after a kill.
@@ -65,9 +69,10 @@ type node struct {
 
 // newCluster starts "attic" in amsterdam, "basement" in berlin and "cupboard" in copenhagen. Browsers are led to the
 // first of them that runs.
-func newCluster(t *testing.T) *cluster {
+func newCluster(t *testing.T, flags ...string) *cluster {
 	t.Helper()
 	c := prepareCluster(t)
+	c.flags = flags
 	c.must(c.start(c.nodes[0]))
 	for _, n := range []*node{c.add("basement", "berlin"), c.add("cupboard", "copenhagen")} {
 		c.must(c.start(n, "--join", strings.TrimSpace(c.grange("node", "invite", "--accept"))))
@@ -158,7 +163,7 @@ func (c *cluster) start(n *node, more ...string) error {
 		return err
 	}
 	defer log.Close()
-	process := exec.CommandContext(c.t.Context(), c.Program, append([]string{
+	process := exec.CommandContext(c.t.Context(), c.Program, slices.Concat([]string{
 		"server", "--data-dir", n.dir, "--name", n.name, "--zone", n.zone, "--capacity", "20GB",
 		"--s3-listen", n.host + ":13900", "--rpc-listen", n.host + ":13901", "--web-listen", n.host + ":13902",
 		"--admin-listen", n.host + ":13903", "--console-listen", n.host + ":13905", "--web-domain", "sites.localhost",
@@ -166,7 +171,7 @@ func (c *cluster) start(n *node, more ...string) error {
 		"--dav-domain", "dav.localhost", "--dav-listen", n.host + ":13906",
 		"--smtp-listen", n.host + ":13925", "--imap-listen", n.host + ":13943", "--mail-resolver", n.host + ":13953",
 		"--submission-listen", n.host + ":13987", "--sftp-listen", n.host + ":13922",
-	}, more...)...)
+	}, c.flags, more)...)
 	process.Stdout, process.Stderr = log, log
 	if err := process.Start(); err != nil {
 		return err
@@ -205,8 +210,8 @@ func (c *cluster) try(n *node, args ...string) (string, error) {
 
 // await repeats a command until it succeeds.
 func (c *cluster) await(n *node, args ...string) error {
-	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
-		if _, err := c.try(n, args...); err == nil || time.Now().After(end) {
+	for began := time.Now(); ; fleet.Backoff(began) {
+		if _, err := c.try(n, args...); err == nil || time.Since(began) > 2*time.Minute {
 			return err
 		}
 	}

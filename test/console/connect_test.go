@@ -4,4 +4,7 @@ package main
 
 import "testing"
 
-func TestMemberConnectsASyncApp(t *testing.T) { browseFilled(t, "connect_story.js") }
+func TestMemberConnectsASyncApp(t *testing.T) {
+	t.Parallel()
+	browseFilled(t, "connect_story.js")
+}

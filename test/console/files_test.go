@@ -4,4 +4,7 @@ package main
 
 import "testing"
 
-func TestMemberSortsMovesAndEditsFiles(t *testing.T) { browseFilled(t, "files_story.js") }
+func TestMemberSortsMovesAndEditsFiles(t *testing.T) {
+	t.Parallel()
+	browseFilled(t, "files_story.js")
+}

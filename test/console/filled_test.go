@@ -88,6 +88,7 @@ func (c *cluster) dav(person, method, path string, body []byte, header ...string
 
 // The other stories count on these contents. With -console.serve the node stays, for looking at pages by hand.
 func TestFilledStoreSurvivesBeingCopied(t *testing.T) {
+	t.Parallel()
 	c := newFilledNode(t)
 	listing := c.dav("bob", "PROPFIND", "/files/bob-files/Photos/", nil, "Depth", "1")
 	if got := strings.Count(listing, ".jpg</D:href>"); got != filledPhotos {

@@ -10,6 +10,7 @@ import (
 )
 
 func TestHEICIsShownByABrowserWithoutADecoder(t *testing.T) {
+	t.Parallel()
 	c := newFilledNode(t)
 	sample := func(name string) []byte {
 		data, err := os.ReadFile("../../internal/files/thumbnail/testdata/" + name)

@@ -4,4 +4,7 @@ package main
 
 import "testing"
 
-func TestInvitedMemberSendsMailAndSetsUpHerPhone(t *testing.T) { browseFilled(t, "joining_story.js") }
+func TestInvitedMemberSendsMailAndSetsUpHerPhone(t *testing.T) {
+	t.Parallel()
+	browseFilled(t, "joining_story.js")
+}

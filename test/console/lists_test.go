@@ -27,6 +27,7 @@ import (
 // An outsider subscribes, has a message moderated, finds it in the archive and unsubscribes. Mail travels on an
 // internet in memory, where she is at far.test.
 func TestOutsiderUsesAMailingList(t *testing.T) {
+	t.Parallel()
 	site := httptest.NewUnstartedServer(nil)
 	here := &places{URL: fmt.Sprint("http://localhost:", netip.MustParseAddrPort(site.Listener.Addr().String()).Port())}
 	w := liststest.New(t, func(o *lists.Options) { o.URL = here.URL })

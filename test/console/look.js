@@ -10,10 +10,10 @@ const fs = require("node:fs");
 const path = require("node:path");
 const tls = require("node:tls");
 const { chromium } = require("playwright-core");
-const axe = require("axe-core");
 
 const [executablePath, told, pictures] = process.argv.slice(2);
 const places = JSON.parse(told);
+const axeSource = fs.readFileSync(require.resolve("axe-core/axe.min.js"), "utf8");
 const password = "analytical engine";
 const widths = [320, 390, 1280];
 const schemes = ["light", "dark"];
@@ -23,12 +23,12 @@ const schemes = ["light", "dark"];
 async function look(page, name) {
   const before = page.viewportSize();
   const touch = await page.evaluate(() => navigator.maxTouchPoints > 0);
-  if (await page.evaluate(() => !globalThis.axe)) await page.evaluate(axe.source);
+  if (await page.evaluate(() => !globalThis.axe)) await page.evaluate(axeSource);
   for (const colorScheme of schemes) {
     await page.emulateMedia({ colorScheme });
     // The dark scheme changes nothing but colours.
     const options = { resultTypes: ["violations"], ...(colorScheme === "dark" && { runOnly: ["color-contrast"] }) };
-    const found = await page.evaluate(async (o) => (await axe.run(o)).violations
+    const found = await page.evaluate(async (o) => (await globalThis.axe.run(o)).violations
       .map((v) => `${v.id}: ${v.nodes.map((n) => n.html).join("\n  ")}`), options);
     assert.deepEqual(found, [], `${name}, ${colorScheme}`);
     if (colorScheme === "dark" && !pictures) continue;
@@ -111,6 +111,7 @@ async function run(story) {
   const browser = await chromium.launch({
     executablePath,
     args: ["--disable-background-networking", "--disable-component-update", "--disable-sync",
+      "--disable-gpu", "--disable-software-rasterizer", // an emulated GPU only costs time
       "--ignore-certificate-errors", `--host-resolver-rules=${rules.join(", ")}`,
       ...(places.door ? [await trustDoor()] : [])],
   });

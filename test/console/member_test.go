@@ -17,6 +17,7 @@ import (
 // A member sends, finds, shares and restores files, publishes a site and makes a key, on three real nodes. The one that
 // her browser talks to is killed in the middle of an upload. With -console.full that is 5,000 files and one of 5 GB.
 func TestMemberKeepsHerFilesWhileANodeIsKilled(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.grange("mail", "domain", "add", "barn.example")
 	c.grange("mail", "address", "add", "bob@barn.example", "--person", "bob")
@@ -25,6 +26,7 @@ func TestMemberKeepsHerFilesWhileANodeIsKilled(t *testing.T) {
 
 // "make run" ends with a link, and whoever follows it has a file up and down again a few clicks later.
 func TestNewcomerFollowsTheLinkOfMakeRun(t *testing.T) {
+	t.Parallel()
 	free := httptest.NewServer(nil)
 	free.Close()
 	run := exec.CommandContext(t.Context(), "../../tools/run.sh", build(t))

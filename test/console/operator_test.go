@@ -21,6 +21,7 @@ import (
 // An operator looks after three real nodes in a browser, in English with the mouse and in French with the keyboard.
 // The machine that serves her pages is killed, and she replaces it: see operator.js.
 func TestAnOperatorReplacesADeadMachineInABrowser(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	dresser := c.add("dresser", "amsterdam")
 	// It stands for a webhook, a program behind a route, and the friend who starts the new machine.

@@ -50,8 +50,8 @@ func (c *lossyConn) Write(p []byte) (int, error) {
 
 // A member keeps what she typed while her connection is dead and while the node has no majority, and reads meanwhile.
 func TestPagesOutlastADeadConnectionAndACutOffSite(t *testing.T) {
-	t.Setenv("GRANGE_STALE_READS", "true")
-	c := newCluster(t)
+	t.Parallel()
+	c := newCluster(t, "--stale-reads")
 	proxy := httptest.NewUnstartedServer(&httputil.ReverseProxy{
 		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", "any-node" },
 		Transport: &http.Transport{DialContext: c.dial},

@@ -5,5 +5,6 @@ package main
 import "testing"
 
 func TestPhotographsAreLightAndFetchedOnce(t *testing.T) {
+	t.Parallel()
 	browseFilled(t, "photos_story.js")
 }

@@ -4,4 +4,7 @@ package main
 
 import "testing"
 
-func TestFolderIsSharedWithAGroupInFourTaps(t *testing.T) { browseFilled(t, "sharing_story.js") }
+func TestFolderIsSharedWithAGroupInFourTaps(t *testing.T) {
+	t.Parallel()
+	browseFilled(t, "sharing_story.js")
+}

@@ -11,6 +11,7 @@ import (
 
 // Somebody joins, pays, votes on a phone and reads the result, and the minutes are signed. A node dies during the vote.
 func TestNewcomerJoinsPaysVotesAndReadsTheSignedMinutes(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.grange("person", "create", "cleo", "--password-file", filepath.Join(c.Dir, "password"))
 	c.grange("person", "rules", "--address=false") // so that ada and bob cannot be invited by mail

@@ -6,6 +6,7 @@ import "testing"
 
 // A member reads, sorts, writes and imports mail on three real nodes, of which the one that took it in is killed.
 func TestMemberHasHerMailWhileAHomeIsDark(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.grange("mail", "domain", "add", "barn.example")
 	for _, name := range []string{"ada", "bob"} {
@@ -18,5 +19,6 @@ func TestMemberHasHerMailWhileAHomeIsDark(t *testing.T) {
 }
 
 func TestMemberReadsAndWritesMailOnHerPhone(t *testing.T) {
+	t.Parallel()
 	browseFilled(t, "webmail_story.js")
 }
