@@ -60,7 +60,7 @@ func TestPolicyHoldsEverywhereOnceItIsAcknowledged(t *testing.T) {
 		for _, method := range []string{http.MethodPut, http.MethodGet} {
 			wait.Go(func() {
 				c := client(n)
-				for ctx.Err() == nil {
+				for ; ctx.Err() == nil; time.Sleep(thinkTime(5 * time.Millisecond)) { // less than a message takes
 					r := try{node: n.Number, method: method, from: now()}
 					request := s3.Request{Method: method, Bucket: "box", Key: fmt.Sprint(n.Number)}
 					if method == http.MethodPut {

@@ -28,9 +28,7 @@ const (
 
 // Somebody waits for an item at each of five nodes, and it is changed through one after the other.
 func TestLatencyOfChangesBetweenTowns(t *testing.T) {
-	if !*geo {
-		t.Skip("this one measures, and is run by make geo-store")
-	}
+	measurement(t, "geo-store", *geo)
 	f := start(t, fleet.Config{
 		Network: wan.Config{Hosts: 5, RTT: geoRTT}, Args: []string{"--k2v-listen", k2vAddress},
 	})

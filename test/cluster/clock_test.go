@@ -12,7 +12,7 @@ import (
 // A node starts with a clock that is far ahead, and is then set back by most of a day. What it proved since its start
 // is still newer than that.
 func TestClockThatIsSetBackLeavesTheClusterHealthy(t *testing.T) {
-	sideBySide(t, normalLoad)
+	longFormOnly(t, "a further clock fault")
 	f := prepare(t, fleet.Config{Network: three()})
 	second := f.Node(2)
 	must(t, second.SetClock(7*time.Hour))

@@ -34,7 +34,7 @@ const (
 // raised while clients write, and while a home is away. No request fails, no content is lost, and the disks have their
 // room again.
 func TestFilmsInTwoHomesAndLettersInThree(t *testing.T) {
-	sideBySide(t, normalLoad)
+	longFormOnly(t, "waits for data to be rebalanced")
 	s := begin(t, fleet.Config{
 		AsInstalled: true, Capacity: "1500MB", SmallDisks: disks(3, 2<<30), Names: []string{"ada", "bob", "cleo"},
 		Network: wan.Config{Hosts: 3, RTT: 10 * time.Millisecond, Jitter: 2 * time.Millisecond},
@@ -102,7 +102,7 @@ func TestFilmsInTwoHomesAndLettersInThree(t *testing.T) {
 		s.clientsGo(ada, bob, cleo)
 		s.keptUntil(freed)
 		s.clientsCome(ada, bob, cleo)
-		for _, n := range pick([]int{1 + int(*seedFlag%3)}, []int{ada, bob, cleo}) {
+		for _, n := range []int{ada, bob, cleo} {
 			s.clientsGo(n)
 			s.dies(n)
 			s.hasFilms(s.up...)

@@ -26,6 +26,7 @@ umount "$dir"; wait; exit $status`
 
 // Prints the table of docs/apps/directories.md.
 func TestDirectorySpeedBetweenTowns(t *testing.T) {
+	measurement(t, "geo-store", *geo)
 	c := startAppCluster(t)
 	s := c.sites[0]
 	speed := []string{"/usr/bin/python3", publicScript(c, "directory_speed.py")}

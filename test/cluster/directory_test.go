@@ -286,13 +286,18 @@ func TestDirectoryKeepsSyncedWritesWhenItsSiteIsLost(t *testing.T) {
 	sideBySide(t, normalLoad)
 	a := startDirectoryApp(t)
 	holder := a.handOver(a.awaitWriter(a.sites, 0, 10))
-	for _, fault := range pick([]string{"pause", "kill"}, []string{"kill", "cut", "pause"}) {
+	faults := []string{"pause", "kill"}
+	if runsLongPart(t, "partition, and cleaning after each fault") {
+		faults = []string{"kill", "cut", "pause"}
+	}
+	for _, fault := range faults {
 		holder = a.failOver(fault, holder)
 	}
 	a.verify(holder)
 }
 
 func TestDirectoryWithDirSyncKeepsEveryWrite(t *testing.T) {
+	longFormOnly(t, "repeats the failovers with --dir-sync")
 	a := startDirectoryApp(t, "--dir-sync")
 	holder := a.awaitWriter(a.sites, 0, 10)
 	for _, fault := range []string{"kill", "cut", "pause"} {

@@ -5,7 +5,7 @@
 // The tests are behind the build tag cluster, because they need root, /dev/net/tun and minutes. scripts/cluster-test.sh
 // runs them:
 //
-//	scripts/cluster-test.sh                           the form of a few minutes, part of make test
+//	scripts/cluster-test.sh                           the form of a few minutes, part of make test-system
 //	scripts/cluster-test.sh --soak 30m                the linearizability of the store for as long as asked: make soak
 //	scripts/cluster-test.sh --geo                     latency between sites: make geo, make geo-store
 //	scripts/cluster-test.sh --full                    every number as large as promised

@@ -114,7 +114,7 @@ func (w *writes) misses(told []string) string {
 // was telling a webhook of the writes. Each write that was acknowledged is told, none is made up, and sequencers have
 // the order of the writes.
 func TestEveryAcknowledgedWriteIsToldWhileNodesAreKilled(t *testing.T) {
-	sideBySide(t, normalLoad)
+	longFormOnly(t, "webhooks under faults")
 	f := start(t, fleet.Config{Network: three()})
 	makeBucket(t, f, "events")
 	l, address := listen(t, f, 2)
@@ -128,7 +128,7 @@ func TestEveryAcknowledgedWriteIsToldWhileNodesAreKilled(t *testing.T) {
 		t.Fatalf("configure: %v, %v", answer, err)
 	}
 
-	ctx, enough := context.WithTimeout(t.Context(), pick(25*time.Second, 10*time.Minute))
+	ctx, enough := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer enough()
 	var clients sync.WaitGroup
 	all := make([]*writes, 4*len(f.Nodes))

@@ -102,6 +102,7 @@ func startForge(c *appCluster) (a *documentedApp, forgeCommand []string) {
 // A member logs in by single sign-on, and pushes through all sites, while the forge's site is killed, cut off and
 // paused in turn. Every acknowledged push can be cloned, the SSH host key stays, and the browser stays logged in.
 func TestForgeKeepsEveryPushWhenItsSiteIsLost(t *testing.T) {
+	longFormOnly(t, "needs Gitea")
 	c := startAppCluster(t, webAppFlags...)
 	a, forge := startForge(c)
 	a.runBesideProgram("sh", "-c", strings.Replace(a.loginRecipe(), "forgejo", strings.Join(forge, " "), 1))

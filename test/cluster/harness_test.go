@@ -55,10 +55,6 @@ func TestMain(m *testing.M) {
 }
 
 func runAll(m *testing.M) int {
-	if err := leaveOutOtherForms(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
 	dir, err := os.MkdirTemp("", "cluster")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -108,6 +104,10 @@ func prepare(t *testing.T, c fleet.Config) *fleet.Fleet {
 	if len(c.Reads) == 0 {
 		c.Reads = []string{*reads} // said outright: "auto" would never try leases on a virtual test machine
 	}
+	if !runsAlone() { // both save CPU
+		c.SkipSyncs = true
+		c.Network.MTU = 9000
+	}
 	c.Network.Name = networkName()
 	if c.Dir = t.TempDir(); *keep != "" {
 		c.Dir = filepath.Join(*keep, t.Name())
@@ -146,7 +146,7 @@ func load(t *testing.T, f *fleet.Fleet, change func(*traffic.Options)) *traffic.
 	t.Helper()
 	o := traffic.Options{
 		Buckets: []string{"one", "two", "three", "four"}, AccessKey: fleet.AccessKey, SecretKey: fleet.SecretKey,
-		Region: fleet.Region, Seed: *seedFlag,
+		Region: fleet.Region, Seed: *seedFlag, Rest: thinkTime(30 * time.Millisecond),
 	}
 	for _, n := range f.Nodes {
 		o.Nodes = append(o.Nodes, traffic.Node{Number: n.Number, Host: n.S3(), HTTP: n.Client(), Now: n.Now})
@@ -163,6 +163,9 @@ func load(t *testing.T, f *fleet.Fleet, change func(*traffic.Options)) *traffic.
 // says.
 func judge(t *testing.T, r traffic.Result, spans []chaos.Span) {
 	t.Helper()
+	if len(r.Counts) == 0 {
+		t.Error("no operation succeeded, so there is nothing to check")
+	}
 	for _, c := range r.Corrupt {
 		t.Errorf("corrupt: %s", c)
 	}

@@ -116,6 +116,7 @@ func (m *outageMeter) table(events ...string) string {
 
 // The table in docs/reference/benchmarks.md. A visit is disturbed if it fails or takes more than two seconds.
 func TestMeasureOutagesFromTheInternet(t *testing.T) {
+	measurement(t, "internet", *measureInternet)
 	c, gated := startThreeSites(t)
 	// Java uses one address for 30 s, so a single virtual machine meets the dead site only in one event of three.
 	i := slices.IndexFunc(gated, func(v internet.Visitor) bool { return v.Name == "Java" })

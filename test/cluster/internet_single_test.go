@@ -45,7 +45,7 @@ func TestSingleSitePublishesOnlyAPublicAddress(t *testing.T) {
 }
 
 func TestNodeOfAReleaseWithoutProbesIsLeftInPeace(t *testing.T) {
-	sideBySide(t, normalLoad)
+	longFormOnly(t, "builds an older release")
 	w := internet.New(t)
 	start := func(name, program string, flags ...string) *internet.Node {
 		site := w.AddSite(name, internet.SiteOptions{})

@@ -69,7 +69,7 @@ func TestItemsAreLinearizableUnderOverlappingFaults(t *testing.T) {
 // Garage's own client does its whole set of commands, each through another node, while nodes are killed. It repeats
 // nothing by itself, so a command that meets the end of a node is given again, as a person would.
 func TestK2VClientWhileNodesAreKilled(t *testing.T) {
-	sideBySide(t, normalLoad)
+	longFormOnly(t, "repeats the K2V faults with Garage's client")
 	f := start(t, fleet.Config{Network: three(), Args: []string{"--k2v-listen", k2vAddress}})
 	makeBucket(t, f, "items")
 	cli, err := filepath.Abs(filepath.Join("..", "..", ".tools", "bin", "k2v-cli"))
@@ -81,7 +81,7 @@ func TestK2VClientWhileNodesAreKilled(t *testing.T) {
 	killed := make(chan error, 1)
 	kills := 0
 	go func() {
-		n, err := killer(ctx, t, f, pick(8*time.Second, 20*time.Second), 3*time.Second)
+		n, err := killer(ctx, t, f, 20*time.Second, 3*time.Second)
 		kills = n
 		killed <- err
 	}()
@@ -113,7 +113,7 @@ func TestK2VClientWhileNodesAreKilled(t *testing.T) {
 		must(t, json.Unmarshal(run("read", "diary", key, "--json"), &read))
 		return len(read.Value)
 	}
-	until := time.Now().Add(pick(18*time.Second, 3*time.Minute))
+	until := time.Now().Add(3 * time.Minute)
 	for day := 0; day < 3 || time.Now().Before(until); day++ {
 		key := fmt.Sprintf("day %03d", day)
 		run("insert", "diary", key, "--text", "rain")

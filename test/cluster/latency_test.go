@@ -41,9 +41,7 @@ var measured = []string{"ListBuckets", "PutObject", "GetObject", "HeadObject", "
 // the group of the bucket; and a node that leads neither. The targets of the issue are judged: at most one round trip
 // for reads where the leader is and two elsewhere, one for writes where it is and two elsewhere.
 func TestLatencyBetweenTowns(t *testing.T) {
-	if !*geo {
-		t.Skip("this one measures, and is run by make geo-store")
-	}
+	measurement(t, "geo-store", *geo)
 	f := start(t, fleet.Config{Network: wan.Config{Hosts: 5, RTT: geoRTT, Jitter: geoJitter}})
 	time.Sleep(settling)
 	for bucket := range 20 {

@@ -3,8 +3,10 @@
 package cluster
 
 import (
+	"errors"
 	"math"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,6 +25,12 @@ const (
 	finn
 )
 
+// A node refuses writes when less than lifeReserve is free on a lifeDisk.
+const (
+	lifeDisk    = 2 << 30
+	lifeReserve = lifeDisk / 10
+)
+
 // The life of a cluster, from the first evening to the loss of most homes. Every command is one that docs/operate
 // gives for the day.
 //
@@ -33,7 +41,7 @@ const (
 func TestLifeOfACluster(t *testing.T) {
 	sideBySide(t, lightLoad)
 	s := begin(t, fleet.Config{
-		AsInstalled: true, Capacity: "1500MB", SmallDisks: disks(6, 2<<30),
+		AsInstalled: true, Capacity: "1500MB", SmallDisks: disks(6, lifeDisk),
 		Names:   []string{"ada", "bob", "cleo", "dan", "eve", "finn"},
 		Network: wan.Config{Hosts: 6, RTT: 10 * time.Millisecond, Jitter: 2 * time.Millisecond},
 	})
@@ -48,7 +56,7 @@ func TestLifeOfACluster(t *testing.T) {
 	s.chapter("a home is lost for good, and the others go on", oneIsLost)
 	s.chapter("a witness joins, and votes for a home that is away", aWitnessJoins)
 	s.chapter("all is backed up, and restored on a new machine", backedUpAndRestored)
-	s.chapter("all disks are nearly full, and there is room again", nearlyFull)
+	s.chapter("all disks are nearly full, and garbage makes room", garbageMakesRoom)
 	s.chapter("most homes are lost at once, and the last one goes on", mostAreLost)
 	for _, line := range s.f.Errors(math.MaxInt) {
 		if strings.Contains(line, "corrupt record") || strings.Contains(line, "replica set aside") {
@@ -178,7 +186,7 @@ func aWitnessJoins(s *story) {
 	s.joins(eve, s.types(ada, "grange node invite --accept"), "--witness")
 	s.types(ada, "grange layout apply --yes")
 	s.clientsCome(eve)
-	if !*full {
+	if !runsLongPart(s.t, "the witness votes") {
 		return // others vote for a node after five minutes
 	}
 	s.clientsGo(bob)
@@ -208,22 +216,29 @@ func backedUpAndRestored(s *story) {
 	s.clientsCome(ada, bob, dan, eve)
 }
 
-func nearlyFull(s *story) {
-	s.clientsGo(ada, bob, dan, eve) // their writes will be refused
-	for _, n := range []int{ada, bob, dan} {
-		must(s.t, s.f.Node(n).Occupy(400<<20))
+// Nodes that are short of space collect garbage at once, not after its grace period of an hour.
+func garbageMakesRoom(s *story) {
+	s.clientsGo(ada, bob, dan, eve) // their writes would be refused
+	if !s.fillsBucket(ada, "films", 12) {
+		s.t.Fatal("the disks are full too early")
 	}
-	s.uploadsUntilFull(ada, "films")
-	s.isWrong("the disks are full")
-	s.refusesWrites(ada, bob, dan, eve)
-	s.hasEverything(ada, bob, dan, eve)
 	s.deletes(ada, "films")
-	s.works(ada, bob, dan, eve)
-	s.isMended()
-	for _, n := range []int{ada, bob, dan} {
-		must(s.t, s.f.Node(n).Vacate())
+	storing := s.nodes([]int{ada, bob, dan})
+	for _, n := range storing {
+		must(s.t, n.Occupy(lifeReserve-10<<20))
 	}
-	s.saysNoMore(ada, "PROBLEM", time.Minute)
+	// Not each node: the garbage may be gone before the last disk is occupied.
+	soon(s.t, "a node frees space", func() error {
+		if !slices.ContainsFunc(storing, func(n *fleet.Node) bool { return n.Said("metadata disk has room again") }) {
+			return errors.New("no log says so")
+		}
+		return nil
+	})
+	for _, n := range storing {
+		must(s.t, n.Vacate())
+	}
+	must(s.t, s.f.HealthyAs(s.t.Context(), s.nodes(s.members)...))
+	s.works(ada, bob, dan, eve)
 	s.clientsCome(ada, bob, dan, eve)
 }
 

@@ -34,9 +34,7 @@ func broken(t *testing.T, length time.Duration, o chaos.Options) (traffic.Result
 	}
 	f := prepare(t, c)
 	for i, n := range f.Nodes {
-		if err := n.SetClock(clocks[i]); err != nil {
-			t.Log(err)
-		}
+		must(t, n.SetClock(clocks[i]))
 	}
 	must(t, f.Form(t.Context()))
 	must(t, f.Settled(t.Context()))
@@ -59,8 +57,8 @@ func broken(t *testing.T, length time.Duration, o chaos.Options) (traffic.Result
 	}
 	spans, err := carryOut(ctx, plan)
 	enough()
-	if err != nil {
-		t.Errorf("the plan could not be carried out: %v", err)
+	if err != nil || len(spans) == 0 {
+		t.Errorf("the plan ended after %d faults: %v", len(spans), err)
 	}
 	must(t, f.Mend(t.Context()))
 	<-worked
@@ -137,10 +135,10 @@ func TestStaleAnswersWouldBeFound(t *testing.T) {
 
 // A cluster of one node is the same program: what is said of three holds of it, but for the time when it is not there.
 func TestOneNodeAlone(t *testing.T) {
-	sideBySide(t, normalLoad)
+	longFormOnly(t, "repeats the faults on a single node")
 	f := start(t, fleet.Config{Network: one(), SmallDisks: map[int]int64{1: smallDisk}, Capacity: smallCapacity})
 	l := load(t, f, nil)
-	ctx, cancel := context.WithTimeout(t.Context(), pick(15*time.Second, time.Minute))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	worked := make(chan struct{})
 	go func() {
@@ -149,7 +147,7 @@ func TestOneNodeAlone(t *testing.T) {
 	}()
 	r := &chaos.Runner{Fleet: f, Now: l.Now, Log: t.Logf}
 	plan := chaos.Plan(*seedFlag, chaos.Options{
-		Nodes: 1, Length: 15 * time.Second, Gap: time.Second, Longest: 2 * time.Second, Small: []int{1},
+		Nodes: 1, Length: time.Minute, Gap: time.Second, Longest: 2 * time.Second, Small: []int{1},
 		Kinds: []chaos.Kind{chaos.Kill, chaos.Stop, chaos.Pause, chaos.Slow, chaos.Full, chaos.Clock},
 	})
 	spans, err := r.Single(ctx, plan)
@@ -163,9 +161,9 @@ func TestOneNodeAlone(t *testing.T) {
 // Two nodes lose each other for long, as when two providers quarrel, and the third reaches both. Whoever leads, each
 // request finds a way: none waits for the end of the cut.
 func TestLongCutOfOnePairIsInvisible(t *testing.T) {
-	sideBySide(t, normalLoad)
+	longFormOnly(t, "a longer partition")
 	f := start(t, fleet.Config{Network: three()})
-	patience := pick(10*time.Second, 20*time.Second)
+	const patience = 20 * time.Second
 	l := load(t, f, func(o *traffic.Options) { o.Patience = patience })
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 	defer cancel()

@@ -144,9 +144,7 @@ func (c *loginClient) bind(ctx context.Context, n *fleet.Node, name, password st
 // Two thousand people in two hundred groups log in, 50 a second or as fast as this machine can. Of three nodes one is
 // killed meanwhile; a browser that gets no answer goes to the next.
 func TestAnAssociationLogsInWithinTheMemoryThatIsSet(t *testing.T) {
-	if pick(true, false) {
-		t.Skip("takes minutes: it runs with --full")
-	}
+	longFormOnly(t, "2,000 members take minutes")
 	const people, groups, perSecond, memory, password = 2000, 200, 50, 384 << 20, "four words are good"
 	for _, network := range []wan.Config{one(), {Hosts: 3, RTT: 10 * time.Millisecond}} {
 		t.Run(fmt.Sprint(network.Hosts, " nodes"), func(t *testing.T) {

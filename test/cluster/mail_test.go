@@ -230,8 +230,8 @@ func (l *mailLoad) readAll(t *testing.T, node int) (folders []mailListing) {
 func persist(t *testing.T, try func() error) {
 	t.Helper()
 	err := try()
-	for end := time.Now().Add(3 * time.Minute); err != nil && time.Now().Before(end); err = try() {
-		time.Sleep(300 * time.Millisecond)
+	for began := time.Now(); err != nil && time.Since(began) < 3*time.Minute; err = try() {
+		fleet.Backoff(began)
 	}
 	must(t, err)
 }
@@ -315,7 +315,7 @@ func TestNoMailIsLostOrDoubledWhileHomesFail(t *testing.T) {
 			time.Sleep(pick(time.Second, 5*time.Second)) // its clients come back
 		}
 	}
-	if *full {
+	if runsLongPart(t, "overlapping faults") {
 		runner := &chaos.Runner{Fleet: f, Now: l.now, Log: t.Logf}
 		_, err := runner.Overlapping(t.Context(), chaos.Plan(*seedFlag, chaos.Options{
 			Nodes: 3, Length: time.Minute, Overlap: true, Longest: 2 * time.Second,
@@ -365,9 +365,7 @@ func (l *mailLoad) checkOutgoing(t *testing.T) (wrong []string) {
 
 // How long one client waits at each home, for docs/reference/benchmarks.md.
 func TestMailBetweenTowns(t *testing.T) {
-	if !*geo {
-		t.Skip("a measurement: scripts/cluster-test.sh --geo")
-	}
+	measurement(t, "geo-store", *geo)
 	l := startMail(t)
 	for _, n := range l.f.Nodes {
 		must(t, l.connected(t.Context(), n.Number, mailRead, func(raw net.Conn) error {

@@ -20,9 +20,7 @@ import (
 // Three sites without jitter, and one client at a time beside each node. A cell is the fastest of some runs, in round
 // trips between sites: other work on the machine can only add to it.
 func TestWhatMembersWaitFor(t *testing.T) {
-	if !*geo {
-		t.Skip("a measurement: make geo")
-	}
+	measurement(t, "geo", *geo)
 	modes := []string{"lease", "index"}
 	results := make([]map[string][]float64, len(modes))
 	t.Run("measure", func(t *testing.T) {

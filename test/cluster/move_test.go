@@ -18,7 +18,7 @@ import (
 // router that forwards nothing. Each time all of them have other addresses at once, and none was told of the others'
 // beforehand.
 func TestClusterThatIsCarriedHomeComesUpAgain(t *testing.T) {
-	sideBySide(t, normalLoad)
+	longFormOnly(t, "extends a chapter of TestLifeOfACluster")
 	f := prepare(t, fleet.Config{Network: three(), AsInstalled: true})
 	all := []int{1, 2, 3}
 	must(t, f.Net.Gather("192.168.7", all...))
@@ -100,7 +100,7 @@ func TestClusterThatIsCarriedHomeComesUpAgain(t *testing.T) {
 func soon(t *testing.T, what string, try func() error) {
 	t.Helper()
 	var err error
-	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+	for began := time.Now(); time.Since(began) < 2*time.Minute; fleet.Backoff(began) {
 		if err = try(); err == nil {
 			return
 		}
@@ -126,7 +126,7 @@ func startAll(t *testing.T, f *fleet.Fleet) {
 // up counts the nodes that one reaches, itself included. A home router forwards nothing until somebody tells it to. A
 // machine behind one joins all the same, takes copies and votes, as long as the others can be reached.
 func TestMachineBehindAClosedRouterJoinsFromAnotherHome(t *testing.T) {
-	sideBySide(t, normalLoad)
+	longFormOnly(t, "a further way to join")
 	f := prepare(t, fleet.Config{Network: three(), AsInstalled: true})
 	f.Net.Shut(3)
 	must(t, f.Form(t.Context()))

@@ -117,6 +117,9 @@ func TestPeopleStayLoggedInWhileHomesAreLost(t *testing.T) {
 		name := fmt.Sprintf("member%d", i)
 		everybody.Go(func() {
 			for turn := i; time.Now().Before(until); turn++ {
+				if i > 0 { // each login hashes a password
+					time.Sleep(thinkTime(time.Second))
+				}
 				b := new(browser)
 				// everywhere asks all nodes that live, and wants the same from each.
 				everywhere := func(what string, status int) bool {

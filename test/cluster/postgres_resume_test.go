@@ -11,6 +11,7 @@ import (
 // A paused primary's Patroni wakes before its node, so its cache still says that it is the leader. Patroni 3.0.2 then
 // writes the leader key without a condition. The new primary must keep the key, and with it what it has acknowledged.
 func TestResumedPatroniCannotTakeTheLeaderKeyBack(t *testing.T) {
+	longFormOnly(t, "a further PostgreSQL failover")
 	db := startPostgres(startAppCluster(t, "--etcd-listen", "127.0.0.1:2379"))
 	writers := startRowWriters(db)
 	db.runBackupTimers()

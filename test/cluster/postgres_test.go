@@ -47,7 +47,10 @@ func TestPostgresSurvivesTheLossOfASite(t *testing.T) {
 		func(s postgresStatus) bool { return s.State == "healthy" && s.LastBackup != nil && s.LastWAL != nil })
 
 	table := "| Fault | Writes resume at both other sites | The site has rejoined |\n| --- | --- | --- |\n"
-	for _, fault := range postgresFaults[:pick(1, len(postgresFaults))] {
+	for i, fault := range postgresFaults {
+		if i > 0 && !runsLongPart(t, fault.name) {
+			continue
+		}
 		victim := fault.victim(db)
 		survivors := db.otherSites(victim)
 		writers.awaitCommits(db.sites, time.Now())
@@ -68,7 +71,7 @@ func TestPostgresSurvivesTheLossOfASite(t *testing.T) {
 		writers.check()
 	}
 	t.Logf("failover times:\n%s", table)
-	if *full {
+	if runsLongPart(t, "loss of the majority") {
 		loseMajority(db, writers)
 	}
 }
@@ -111,7 +114,7 @@ func loseMajority(db *postgresCluster, writers *rowWriters) {
 
 // A table is dropped by mistake. A second cluster restores the moment before, and outlives the first one's removal.
 func TestPostgresIsRestoredToAPointInTime(t *testing.T) {
-	sideBySide(t, normalLoad)
+	longFormOnly(t, "starts two PostgreSQL clusters")
 	c := startAppCluster(t, "--etcd-listen", "127.0.0.1:2379")
 	db := createPostgres(c, "main")
 	db.addMember(c.sites[0])

@@ -283,7 +283,7 @@ func TestProgramUnderALeaseHasOneWriterWhileSitesFail(t *testing.T) {
 	c.heal()
 	holder, token = c.awaitWriter(token, c.sites...)
 
-	if *full { // the short form's TTL is too short for a restart on a busy machine
+	if runsLongPart(t, "restart of the node") { // the short form's TTL is too short for that on a busy machine
 		must(t, holder.Stop())
 		must(t, holder.Start(t.Context()))
 		if _, now := c.awaitWriter(token-1, c.sites...); now != token {

@@ -3,9 +3,8 @@
 package cluster
 
 import (
-	"flag"
-	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 )
@@ -15,16 +14,18 @@ const (
 	lightLoad    = 0 // long and mostly waiting: starts at once
 	normalLoad   = 1
 	heavyLoad    = 2 // many nodes and clients, or a bound on latency
-	machineSlots = 2
+	machineSlots = 3
 )
 
 var freeSlots = semaphore.NewWeighted(machineSlots)
+
+func runsAlone() bool { return *full || *geo || *soak > 0 }
 
 // sideBySide lets a test of the short form run beside others, as soon as the machine has room for it. The long forms
 // measure, and run one test at a time; so does a test that does not call this.
 func sideBySide(t *testing.T, slots int64) {
 	t.Helper()
-	if *full || *geo || *soak > 0 {
+	if runsAlone() {
 		return
 	}
 	t.Parallel()
@@ -32,47 +33,43 @@ func sideBySide(t *testing.T, slots int64) {
 		return
 	}
 	must(t, freeSlots.Acquire(t.Context(), slots))
-	t.Cleanup(func() { freeSlots.Release(slots) })
+	began := time.Now()
+	t.Cleanup(func() {
+		freeSlots.Release(slots)
+		t.Logf("took %.0f s after the wait for its turn", time.Since(began).Seconds())
+	})
 }
 
-// fullFormOnly are the tests that need -cluster.full, and those that a shorter test or the simulation largely repeats.
-var fullFormOnly = []string{
-	"TestAnAssociationLogsInWithinTheMemoryThatIsSet",
-	"TestClockThatIsSetBackLeavesTheClusterHealthy",
-	"TestClusterThatIsCarriedHomeComesUpAgain",
-	"TestDirectoryWithDirSyncKeepsEveryWrite",
-	"TestEveryAcknowledgedWriteIsToldWhileNodesAreKilled",
-	"TestFilmsInTwoHomesAndLettersInThree",
-	"TestForgeKeepsEveryPushWhenItsSiteIsLost",
-	"TestK2VClientWhileNodesAreKilled",
-	"TestLeadershipFollowsTheTraffic",
-	"TestLongCutOfOnePairIsInvisible",
-	"TestMachineBehindAClosedRouterJoinsFromAnotherHome",
-	"TestOneNodeAlone",
-	"TestPostgresIsRestoredToAPointInTime",
-	"TestResumedPatroniCannotTakeTheLeaderKeyBack",
-	"TestSynapseKeepsEveryMessageWhenItsSiteIsLost",
-}
-
-// leaveOutOtherForms deselects the tests that belong to another form, so that every skip that is reported is a test
-// that should have run. Whoever selects tests by -run or -skip gets exactly those.
-func leaveOutOtherForms() error {
-	if flag.Lookup("test.run").Value.String() != "" || flag.Lookup("test.skip").Value.String() != "" {
-		return nil
-	}
-	var others []string
-	if !*geo {
-		others = append(others, "TestLatencyBetweenTowns", "TestLatencyOfChangesBetweenTowns", "TestMailBetweenTowns",
-			"TestWhatMembersWaitFor", "TestDirectorySpeedBetweenTowns")
-	}
+// longFormOnly skips a test in the short form. A skip's reason begins with the make target that runs the test, so that
+// the summary counts it as left out.
+func longFormOnly(t *testing.T, reason string) {
+	t.Helper()
 	if !*full {
-		others = append(others, fullFormOnly...)
+		t.Skip("make test-long: " + reason)
 	}
-	if !*measureInternet {
-		others = append(others, "TestMeasureOutagesFromTheInternet")
+}
+
+// runsLongPart tells whether a part of a test runs, and reports it as left out if not.
+func runsLongPart(t *testing.T, name string) bool {
+	t.Helper()
+	if !*full {
+		t.Run(name, func(t *testing.T) { longFormOnly(t, "a slow part of this test") })
 	}
-	if !*geo && !*full {
-		others = append(others, "TestUplinkBetweenTownsIsUsed")
+	return *full
+}
+
+// measurement skips a test unless its make target has asked for it.
+func measurement(t *testing.T, target string, isWanted bool) {
+	t.Helper()
+	if !isWanted {
+		t.Skipf("make %s: a measurement", target)
 	}
-	return flag.Set("test.skip", "^("+strings.Join(others, "|")+")$")
+}
+
+// thinkTime is a client's pause between requests. Without one, it would take the CPU from the tests beside it.
+func thinkTime(pause time.Duration) time.Duration {
+	if runsAlone() {
+		return 0
+	}
+	return pause
 }

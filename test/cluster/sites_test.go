@@ -91,7 +91,7 @@ func TestASiteIsWholeWhileHomesAreLost(t *testing.T) {
 				select {
 				case <-done:
 					return
-				default:
+				case <-time.After(thinkTime(10 * time.Millisecond)):
 				}
 				least := deployed.Load()
 				status, text, gone := visit(ctx, f.Nodes[turn%len(f.Nodes)], []string{"/", "/again"}[turn%2])

@@ -50,7 +50,7 @@ func begin(t *testing.T, c fleet.Config) *story {
 	s.load = traffic.New(traffic.Options{
 		AccessKey: fleet.AccessKey, SecretKey: fleet.SecretKey, Region: fleet.Region, Seed: *seedFlag,
 		Nodes: []traffic.Node{s.client(1)}, Buckets: []string{"one", "two", "three", "four"},
-		Clients: 1, Round: 20 * time.Second, Rest: 50 * time.Millisecond,
+		Clients: 1, Round: 20 * time.Second, Rest: pick(100*time.Millisecond, 50*time.Millisecond),
 	})
 	// Nodes of the next test have the same addresses, buckets and keys: whoever stays writes into its history.
 	t.Cleanup(func() { s.clientsGo(slices.Collect(maps.Keys(s.clients))...) })
@@ -329,12 +329,12 @@ func (s *story) refusesWrites(nodes ...int) {
 	}
 }
 
-// uploadsUntilFull fills a bucket until there is no room for more.
-func (s *story) uploadsUntilFull(node int, bucket string) {
+// fillsBucket puts objects of 10 MiB into a new bucket, and tells whether there was room for all.
+func (s *story) fillsBucket(node int, bucket string, count int) bool {
 	s.t.Helper()
 	makeBucket(s.t, s.f, bucket)
 	film, random := make([]byte, 10<<20), rand.NewChaCha8([32]byte{})
-	for i := range 200 {
+	for i := range count {
 		_, _ = random.Read(film) // never fails
 		r := s3.Request{Method: http.MethodPut, Bucket: bucket, Key: fmt.Sprint(i), Body: film}
 		a, err := clientAt(s.f.Node(node)).Do(s.t.Context(), r)
@@ -342,12 +342,12 @@ func (s *story) uploadsUntilFull(node int, bucket string) {
 		case err == nil && a.OK():
 		case err == nil && a.Status == http.StatusInsufficientStorage:
 			s.t.Logf("%s took %d MiB", bucket, i*len(film)>>20)
-			return
+			return false
 		default:
 			s.t.Fatalf("upload to %s: %v, %v", bucket, a, err)
 		}
 	}
-	s.t.Fatal("the disks do not get full")
+	return true
 }
 
 // deletes empties a bucket.

@@ -177,6 +177,7 @@ func startSynapse(c *appCluster, databaseURL string) *documentedApp {
 // A member sends numbered messages and pictures through all sites. The site that has both Synapse and PostgreSQL's
 // primary is killed, cut off and paused in turn. Whatever was acknowledged is there, and the member stays logged in.
 func TestSynapseKeepsEveryMessageWhenItsSiteIsLost(t *testing.T) {
+	longFormOnly(t, "installs Synapse as the manual says")
 	c := startAppCluster(t, append([]string{"--etcd-listen", "127.0.0.1:2379"}, webAppFlags...)...)
 	db := startPostgres(c)
 	a := startSynapse(c, db.addDatabase("synapse", "--locale", "C"))

@@ -15,9 +15,7 @@ import (
 // waits for one more answer, two round trips. After a minute or so the leadership has come to where the clients are,
 // and a put takes one.
 func TestLeadershipFollowsTheTraffic(t *testing.T) {
-	if !*full {
-		t.Skip("a leadership moves after a minute at the earliest: run scripts/cluster-test.sh --full")
-	}
+	longFormOnly(t, "a leadership moves after a minute at the earliest")
 	const trip = 60 * time.Millisecond
 	f := start(t, fleet.Config{Network: wan.Config{Hosts: 3, RTT: trip}, Reads: []string{"lease"}})
 	time.Sleep(settling)

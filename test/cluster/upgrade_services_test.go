@@ -255,6 +255,7 @@ func TestEveryServiceKeepsItsDataThroughUpgradeRollbackAndKeyRotation(t *testing
 }
 
 func TestEveryServiceKeepsItsDataThroughAnUpgradeThatSkipsARelease(t *testing.T) {
+	longFormOnly(t, "builds an older release")
 	upgradeEveryService(t, formatFourRelease)
 }
 

@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"grange/internal/lib/format"
 	"grange/test/cluster/chaos"
 	"grange/test/cluster/fleet"
 )
@@ -31,13 +33,20 @@ func release(t *testing.T, commit string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// An encrypted cluster of the first release is upgraded as the manual says, node by node, under the load of clients
-// that repeat nothing. One node goes back to the old program in between. Then the upgrade is finished, and the old
-// program is refused: by the data directory, and by the other nodes where that does not know of it yet. Nobody notices
-// anything but the clients of the very node that restarts.
-func TestUpgradeNodeByNodeUnderLoad(t *testing.T) {
+func TestUpgradeNodeByNodeUnderLoad(t *testing.T) { upgradeUnderLoad(t, lastRelease, format.Five) }
+
+func TestUpgradeFromTheFirstReleaseUnderLoad(t *testing.T) {
+	longFormOnly(t, "builds an older release")
+	upgradeUnderLoad(t, firstRelease, format.One)
+}
+
+// upgradeUnderLoad upgrades an encrypted cluster of a release as the manual says, node by node, under the load of
+// clients that repeat nothing. One node goes back to the old program in between. Then the upgrade is finished, and the
+// old program is refused: by the data directory, and by the other nodes where that does not know of it yet. Nobody
+// notices anything but the clients of the very node that restarts.
+func upgradeUnderLoad(t *testing.T, commit string, oldFormat uint32) {
 	sideBySide(t, normalLoad)
-	old := release(t, firstRelease)
+	old := release(t, commit)
 	keyFile := filepath.Join(t.TempDir(), "keys")
 	must(t, os.WriteFile(keyFile, []byte(newEncryptionKey()), 0o600))
 	f := prepare(t, fleet.Config{Network: three(), Args: []string{"--encryption-key-file", keyFile}})
@@ -75,10 +84,14 @@ func TestUpgradeNodeByNodeUnderLoad(t *testing.T) {
 	runs(f.Node(1), binary)
 	says(f.Node(1), "1 of 3 nodes run the new program", "upgrade", "status")
 	says(f.Node(1), "blog", "site", "create", "blog", "--account", fleet.AccessKey)
-	for _, command := range []string{ // the old program would ignore what these store
-		"site freeze blog --reason spam", "webhook set hook --url http://127.0.0.1:9 --account " + fleet.AccessKey,
-		"disk drain " + f.Node(1).DataDir() + "/blocks",
-	} {
+	var needNewerFormat []string // the old program would ignore what these store
+	if commit == firstRelease {
+		needNewerFormat = []string{
+			"site freeze blog --reason spam", "webhook set hook --url http://127.0.0.1:9 --account " + fleet.AccessKey,
+			"disk drain " + f.Node(1).DataDir() + "/blocks",
+		}
+	}
+	for _, command := range needNewerFormat {
 		if _, err := f.Node(1).Grange(t.Context(), strings.Fields(command)...); err == nil ||
 			!strings.Contains(err.Error(), "not before all nodes run the new program") {
 			t.Errorf("grange %s: %v", command, err)
@@ -108,7 +121,7 @@ func TestUpgradeNodeByNodeUnderLoad(t *testing.T) {
 	must(t, marked.Stop())
 	marked.Program = old
 	if err := marked.Start(t.Context()); err == nil ||
-		!marked.Said("newer than this program's 1: start it with the newer grange") {
+		!marked.Said(fmt.Sprintf("newer than this program's %d: start it with the newer grange", oldFormat)) {
 		t.Errorf("the old program on data of the new format: %v", err)
 	}
 	marked.Program = binary

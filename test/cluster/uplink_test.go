@@ -31,9 +31,7 @@ const (
 // compared with what plain TCP connections to the same two towns reach in the same network, since that is the most that
 // anything could.
 func TestUplinkBetweenTownsIsUsed(t *testing.T) {
-	if !*geo && !*full {
-		t.Skip("this one measures, and is run by make geo-store and make cluster-test")
-	}
+	measurement(t, "test-long", *geo || *full)
 	c := fleet.Config{Network: wan.Config{Hosts: 3, RTT: 50 * time.Millisecond, UplinkMbit: uplinkMbit}}
 	f := start(t, c)
 	size := int64(pick(256<<20, 1<<30))

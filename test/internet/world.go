@@ -115,8 +115,6 @@ func (w *World) connect(h *Host, address netip.Addr) (port string) {
 func (w *World) Await(what string, check func() error) time.Duration {
 	w.t.Helper()
 	began := time.Now()
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
 	var failure error
 	for {
 		err := check()
@@ -130,7 +128,7 @@ func (w *World) Await(what string, check func() error) time.Duration {
 		if time.Since(began) > waitTimeout {
 			w.t.Fatalf("waited in vain until %s: %v", what, err)
 		}
-		<-tick.C
+		time.Sleep(min(max(time.Since(began)/8, pollInterval), time.Second)) // a check often starts a process
 	}
 }
 

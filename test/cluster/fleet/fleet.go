@@ -50,6 +50,9 @@ type Config struct {
 	Capacity string
 	// SmallDisks gives the nodes with these numbers a data directory of limited size, in bytes, which can be filled.
 	SmallDisks map[int]int64
+	// SkipSyncs answers the nodes' syncs without the disk; they can still be delayed or failed. What a killed process has
+	// written stays in the page cache either way.
+	SkipSyncs bool
 	// Patience is how long a cluster may take to form, and a node to start; 0 means two minutes.
 	Patience time.Duration
 	// Log is told what happens.

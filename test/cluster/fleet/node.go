@@ -48,7 +48,7 @@ type Node struct {
 func newNode(f *Fleet, number int) (*Node, error) {
 	n := &Node{
 		Number: number, Program: f.c.Binary, f: f, dir: f.c.nodeDir(number),
-		place: []string{"--capacity", f.c.Capacity},
+		place: []string{"--capacity", f.c.Capacity}, syncs: syncs{skip: f.c.SkipSyncs},
 	}
 	n.logPath = filepath.Join(n.dir, "log")
 	n.client = &http.Client{Transport: &http.Transport{
@@ -292,20 +292,21 @@ func (n *Node) Fill() error {
 	}
 }
 
-// Occupy puts a file of somebody else onto the disk of a node with a small one, so that some bytes stay free.
+// Occupy grows a file of somebody else on the disk of a node with a small one, so that at most some bytes stay free.
 func (n *Node) Occupy(free int64) error {
-	if err := n.Vacate(); err != nil {
-		return err
-	}
 	var s unix.Statfs_t
 	if err := unix.Statfs(n.disk(), &s); err != nil {
 		return fmt.Errorf("fleet: occupy a disk: %w", err)
 	}
-	f, err := os.Create(n.foreign())
-	if err == nil {
-		err = errors.Join(unix.Fallocate(int(f.Fd()), 0, 0, max(int64(s.Bavail)*s.Bsize-free, 1)), f.Close())
-	}
+	f, err := os.OpenFile(n.foreign(), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
+		return fmt.Errorf("fleet: occupy a disk: %w", err)
+	}
+	end, err := f.Seek(0, io.SeekEnd)
+	if err == nil {
+		err = unix.Fallocate(int(f.Fd()), 0, end, max(int64(s.Bavail)*s.Bsize-free, 1))
+	}
+	if err := errors.Join(err, f.Close()); err != nil {
 		return fmt.Errorf("fleet: occupy a disk: %w", err)
 	}
 	return nil
@@ -370,7 +371,7 @@ func (n *Node) Command(ctx context.Context, env []string, name string, args ...s
 func (n *Node) Grange(ctx context.Context, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.f.c.Patience)
 	defer cancel()
-	cmd := n.Command(ctx, nil, n.Program, args...)
+	cmd := n.Command(ctx, []string{"GOGC=400"}, n.Program, args...) // most commands end before a collection
 	var out, errOut bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errOut
 	if err := cmd.Run(); err != nil {

@@ -21,6 +21,7 @@ type syncs struct {
 	delay atomic.Int64 // nanoseconds that each takes longer
 	fails atomic.Int32 // the errno that each gives, 0: none
 	seen  atomic.Int64
+	skip  bool // see Config.SkipSyncs
 }
 
 // The kernel's seccomp_notif and seccomp_notif_resp (linux/seccomp.h).
@@ -136,7 +137,7 @@ func (s *syncs) release(listener int, id uint64, delay time.Duration, done <-cha
 // answer lets a sync go on, or gives its error. A process that is gone needs no answer.
 func (s *syncs) answer(listener int, id uint64) {
 	r := response{id: id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
-	if errno := s.fails.Load(); errno != 0 {
+	if errno := s.fails.Load(); errno != 0 || s.skip {
 		r = response{id: id, error: -errno}
 	}
 	_ = ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&r))

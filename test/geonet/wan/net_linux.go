@@ -53,7 +53,7 @@ func Up(c Config) (*Net, error) {
 	n := &Net{network: newNetwork(c, rand.Uint64()), name: c.Name, control: control, wake: make(chan struct{}, 1)}
 	err = Remove(c.Name)
 	if err == nil {
-		err = n.lay()
+		err = n.lay(c.MTU)
 	}
 	if err == nil {
 		err = n.inNamespace(n.hub(), n.openHub)
@@ -187,16 +187,17 @@ func (n *Net) inNamespace(name string, f func() error) error {
 }
 
 // lay makes the namespaces, and the wires between hosts and hub.
-func (n *Net) lay() error {
+func (n *Net) lay(mtu int) error {
+	up := fmt.Sprintf(" mtu %d up", mtu)
 	var root, hub []string
 	root = append(root, "netns add "+n.hub())
-	hub = append(hub, "link set lo up", "tuntap add dev "+tunName+" mode tun", "link set "+tunName+" up",
+	hub = append(hub, "link set lo up", "tuntap add dev "+tunName+" mode tun", "link set "+tunName+up,
 		"route add default dev "+tunName+" table "+table)
 	for i := 1; i <= n.hosts; i++ {
 		port := "port" + strconv.Itoa(i)
 		root = append(root, "netns add "+n.Namespace(i),
 			fmt.Sprintf("link add eth0 netns %s type veth peer name %s netns %s", n.Namespace(i), port, n.hub()))
-		hub = append(hub, fmt.Sprintf("addr add %s/24 dev %s", gateway(i), port), "link set "+port+" up",
+		hub = append(hub, fmt.Sprintf("addr add %s/24 dev %s", gateway(i), port), "link set "+port+up,
 			"rule add iif "+port+" lookup "+table)
 	}
 	if err := errors.Join(batch("", root), batch(n.hub(), hub)); err != nil {
@@ -204,7 +205,7 @@ func (n *Net) lay() error {
 	}
 	for i := 1; i <= n.hosts; i++ {
 		err := batch(n.Namespace(i), []string{
-			"addr add " + Address(i) + "/24 dev eth0", "link set lo up", "link set eth0 up", "route add default via " +
+			"addr add " + Address(i) + "/24 dev eth0", "link set lo up", "link set eth0" + up, "route add default via " +
 				gateway(i),
 		})
 		if err != nil {

@@ -38,9 +38,14 @@ type Config struct {
 	UplinkMbit int
 	// Loss is the share of packets lost between zones, 0 to 1.
 	Loss float64
+	// MTU is the largest packet, in bytes; 0 means 1500. Larger packets take less CPU to carry.
+	MTU int
 }
 
 func (c Config) withDefaults() Config {
+	if c.MTU == 0 {
+		c.MTU = 1500
+	}
 	if c.Name == "" {
 		c.Name = "gn"
 	}
