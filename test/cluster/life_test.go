@@ -192,7 +192,11 @@ func aWitnessJoins(s *story) {
 	s.clientsGo(bob)
 	s.dies(bob)
 	s.isWrong("bob's node is away")
-	s.saysNoMore(ada, "no voter to spare", 7*time.Minute)
+	s.timePasses()
+	s.clientsGo(ada, dan, eve)  // five minutes of their writes would fill these small disks
+	time.Sleep(4 * time.Minute) // they are back shortly before the voters change
+	s.clientsCome(ada, dan, eve)
+	s.saysNoMore(ada, "no voter to spare", 3*time.Minute)
 	s.isMended()
 	s.starts(bob)
 	s.clientsCome(bob)

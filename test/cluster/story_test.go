@@ -101,8 +101,11 @@ func (s *story) allIsWell() {
 func (s *story) hasEverything(nodes ...int) {
 	s.t.Helper()
 	s.load.FinalAt(s.t.Context(), s.clientsOf(nodes)...)
-	judge(s.t, s.load.Result(), nil)
 	s.tellFailures()
+	if s.failed > 0 {
+		s.t.FailNow() // each failed write may have happened at any time, so the check of the history could take hours
+	}
+	judge(s.t, s.load.Result(), nil)
 }
 
 // tellFailures tells of the requests that failed since it last did. No node that is up may fail one, so each is an
