@@ -70,7 +70,7 @@ func (c *Cluster) Must(err error) {
 // Await repeats an attempt until it succeeds.
 func (c *Cluster) Await(what string, attempt func() error) {
 	c.Helper()
-	for began := time.Now(); ; fleet.Backoff(began) {
+	for began := time.Now(); ; fleet.Backoff(c.Context(), began) {
 		err := attempt()
 		if err == nil {
 			return

@@ -100,7 +100,7 @@ func TestClusterThatIsCarriedHomeComesUpAgain(t *testing.T) {
 func soon(t *testing.T, what string, try func() error) {
 	t.Helper()
 	var err error
-	for began := time.Now(); time.Since(began) < 2*time.Minute; fleet.Backoff(began) {
+	for began := time.Now(); time.Since(began) < 2*time.Minute; fleet.Backoff(t.Context(), began) {
 		if err = try(); err == nil {
 			return
 		}

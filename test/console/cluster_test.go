@@ -210,7 +210,7 @@ func (c *cluster) try(n *node, args ...string) (string, error) {
 
 // await repeats a command until it succeeds.
 func (c *cluster) await(n *node, args ...string) error {
-	for began := time.Now(); ; fleet.Backoff(began) {
+	for began := time.Now(); ; fleet.Backoff(c.t.Context(), began) {
 		if _, err := c.try(n, args...); err == nil || time.Since(began) > 2*time.Minute {
 			return err
 		}

@@ -128,7 +128,11 @@ func (w *World) Await(what string, check func() error) time.Duration {
 		if time.Since(began) > waitTimeout {
 			w.t.Fatalf("waited in vain until %s: %v", what, err)
 		}
-		time.Sleep(min(max(time.Since(began)/8, pollInterval), time.Second)) // a check often starts a process
+		select {
+		case <-w.t.Context().Done():
+			w.t.Fatalf("the test ended before %s: %v", what, err)
+		case <-time.After(min(max(time.Since(began)/8, pollInterval), time.Second)): // a check often starts a process
+		}
 	}
 }
 

@@ -151,18 +151,21 @@ func pollDelay(began time.Time) time.Duration {
 	return min(max(time.Since(began)/4, 100*time.Millisecond), time.Second)
 }
 
-// Backoff sleeps between two attempts of a wait.
-func Backoff(began time.Time) { time.Sleep(pollDelay(began)) }
+// Backoff pauses between two attempts of a wait, or until ctx ends.
+func Backoff(ctx context.Context, began time.Time) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(pollDelay(began)):
+	}
+}
 
 // eventually asks again and again, until the fleet's patience ends.
 func (f *Fleet) eventually(ctx context.Context, holds func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, f.c.Patience)
 	defer cancel()
-	for began := time.Now(); !holds(); {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(pollDelay(began)):
+	for began := time.Now(); !holds(); Backoff(ctx, began) {
+		if err := ctx.Err(); err != nil {
+			return err
 		}
 	}
 	return nil

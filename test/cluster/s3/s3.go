@@ -1,4 +1,4 @@
-// Package s3 is a plain S3 client for tests of a cluster: one call is one HTTP request, which is never repeated, and
+// Package s3 is a plain S3 client for tests of a cluster: a request that may have had an effect is never repeated, and
 // the caller learns what was answered. It signs for the time that it is told, so that it can speak to a server whose
 // clock is wrong.
 package s3
@@ -23,6 +23,9 @@ import (
 
 // answerMax bounds what is read of an answer, in bytes.
 const answerMax = 64 << 20
+
+// maxSkew is how far the time of a signature may be from the server's clock.
+const maxSkew = 15 * time.Minute
 
 // ErrIncomplete reports an answer that began and did not end as it should.
 var ErrIncomplete = errors.New("s3: the answer is not whole")
@@ -56,10 +59,24 @@ type Answer struct {
 	Body   []byte
 	// Modified is when the object was written, as the store says it.
 	Modified string
+
+	date time.Time // of the server's clock; zero if the answer has none
 }
 
 // Do makes one request. An error means that it is not known what became of it.
-func (c *Client) Do(ctx context.Context, r Request) (a Answer, err error) {
+//
+// If the server's clock steps while the request is on its way, the signature is refused. Do then signs for the server's
+// time and tries once more, as the AWS SDKs do.
+func (c *Client) Do(ctx context.Context, r Request) (Answer, error) {
+	signedAt := c.Now()
+	a, err := c.send(ctx, r, signedAt)
+	if err == nil && a.Status == http.StatusForbidden && !a.date.IsZero() && a.date.Sub(signedAt).Abs() > maxSkew {
+		return c.send(ctx, r, a.date)
+	}
+	return a, err
+}
+
+func (c *Client) send(ctx context.Context, r Request, signedAt time.Time) (a Answer, err error) {
 	path := "/" + s3sign.Escape(r.Bucket, false)
 	if r.Key != "" {
 		path += "/" + s3sign.Escape(r.Key, true)
@@ -79,7 +96,7 @@ func (c *Client) Do(ctx context.Context, r Request) (a Answer, err error) {
 	}
 	req.GetBody = nil // net/http must not send it again
 	payload := s3sign.Hash(r.Body)
-	authorization, date := c.Signer.Header(r.Method, c.Host, path, query, payload, c.Now())
+	authorization, date := c.Signer.Header(r.Method, c.Host, path, query, payload, signedAt)
 	req.Header.Set("Authorization", authorization)
 	req.Header.Set("X-Amz-Date", date)
 	req.Header.Set("X-Amz-Content-Sha256", payload)
@@ -94,6 +111,7 @@ func (c *Client) Do(ctx context.Context, r Request) (a Answer, err error) {
 	a = Answer{
 		Status: resp.StatusCode, ETag: strings.Trim(resp.Header.Get("ETag"), `"`), Modified: resp.Header.Get("Last-Modified"),
 	}
+	a.date, _ = http.ParseTime(resp.Header.Get("Date"))
 	if a.Body, err = io.ReadAll(io.LimitReader(resp.Body, answerMax)); err != nil {
 		return a, fmt.Errorf("%w: %w", ErrIncomplete, err)
 	}

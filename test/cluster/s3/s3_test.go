@@ -46,6 +46,24 @@ func TestRequestIsSentOnceAndSignedForTheTimeThatIsTold(t *testing.T) {
 	}
 }
 
+func TestOnlyARefusalForAClockThatSteppedIsRepeated(t *testing.T) {
+	for step, want := range map[time.Duration][]string{
+		time.Minute:   {"20310506T070809Z"},
+		3 * time.Hour: {"20310506T070809Z", "20310506T100809Z"},
+	} {
+		var signed []string
+		c := clientOf(t, func(w http.ResponseWriter, r *http.Request) {
+			signed = append(signed, r.Header.Get("X-Amz-Date"))
+			w.Header().Set("Date", time.Date(2031, 5, 6, 7, 8, 9, 0, time.UTC).Add(step).Format(http.TimeFormat))
+			w.WriteHeader(http.StatusForbidden)
+		})
+		a, err := c.Do(t.Context(), Request{Method: http.MethodHead, Bucket: "b", Key: "k"})
+		if err != nil || a.Status != http.StatusForbidden || !slices.Equal(signed, want) {
+			t.Errorf("after a step of %v: got %v, %v with signatures for %q, want %q", step, a, err, signed, want)
+		}
+	}
+}
+
 func TestErrorInsideASuccessIsAnError(t *testing.T) {
 	c := clientOf(t, func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, `<?xml version="1.0"?>`+"\n<Error><Code>InternalError</Code></Error>")
