@@ -70,7 +70,7 @@ var testActor = people.Actor{Name: "test"}
 
 func newWorld(t *testing.T) *world {
 	w := &world{T: t, programs: map[string]*programs.Route{}, txt: map[string][]string{}}
-	parts, hasher := storetest.New(t), password.NewHasher(1<<30)
+	parts, hasher := storetest.New(t), password.NewInsecureHasher()
 	w.parts = parts
 	for _, r := range []*programs.Route{
 		{Host: "wiki.localhost", Login: []string{people.Administrators}}, {Host: "chat.localhost"},

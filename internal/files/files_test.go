@@ -43,7 +43,7 @@ func newWorld(t *testing.T, paths ...string) *world { return newWorldOn(t, store
 
 func newWorldOn(t *testing.T, parts *storetest.Parts, paths ...string) *world {
 	t.Parallel()
-	w, hasher := &world{T: t, tick: func() {}}, password.NewHasher(0)
+	w, hasher := &world{T: t, tick: func() {}}, password.NewInsecureHasher()
 	now := func() time.Time { return time.Now().Add(w.passed) }
 	w.Files = New(Options{
 		Store: parts.Store, Catalog: parts.Catalog, Passwords: hasher, Now: func() time.Time { w.tick(); return now() },

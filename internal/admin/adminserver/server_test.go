@@ -71,7 +71,7 @@ func newWorld(t *testing.T, change ...func(*Options)) *world {
 		Metrics: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "up 1\n") }),
 	}
 	o.People = people.New(people.Options{
-		Store: w.parts.Store, Catalog: w.parts.Catalog, Passwords: password.NewHasher(1 << 30), Now: time.Now,
+		Store: w.parts.Store, Catalog: w.parts.Catalog, Passwords: password.NewInsecureHasher(), Now: time.Now,
 	})
 	o.LoginClients = o.People.(*people.People)
 	for _, f := range change {

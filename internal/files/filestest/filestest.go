@@ -42,7 +42,7 @@ type World struct {
 
 // New makes a world.
 func New(t *testing.T) *World {
-	w, ctx, hasher := &World{T: t}, t.Context(), password.NewHasher(0)
+	w, ctx, hasher := &World{T: t}, t.Context(), password.NewInsecureHasher()
 	now := func() time.Time { return time.Now().Add(time.Duration(w.Passed.Load())) }
 	cluster := storetest.NewCluster(t, 4, func(o *storetest.Options) {
 		o.Clock = now

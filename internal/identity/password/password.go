@@ -29,12 +29,21 @@ type Hasher struct {
 	queue chan struct{} // of those who wait for a turn, or have it
 	// gathering is held while several turns are taken: two callers with some each would wait for each other.
 	gathering chan struct{}
+	memoryKiB uint32 // of one key
 }
 
 // NewHasher makes one that takes at most so many bytes of memory, but always enough for one password.
 func NewHasher(bytes int64) *Hasher {
 	n := max(1, min(runtime.GOMAXPROCS(0), int(bytes/(memory<<10))))
-	return &Hasher{make(chan struct{}, n), make(chan struct{}, n*queueMax), make(chan struct{}, 1)}
+	return &Hasher{make(chan struct{}, n), make(chan struct{}, n*queueMax), make(chan struct{}, 1), memory}
+}
+
+// NewInsecureHasher makes one for tests of other things than passwords, which would spend half their time on hashes.
+// Its keys are cheap to guess, and differ from those of NewHasher.
+func NewInsecureHasher() *Hasher {
+	h := NewHasher(1 << 30)
+	h.memoryKiB = 8
+	return h
 }
 
 // Key derives n bytes from a password and its salt. It is admission.ErrBusy when too many wait already.
@@ -44,7 +53,7 @@ func (h *Hasher) Key(ctx context.Context, password string, salt []byte, n uint32
 		return nil, err
 	}
 	defer release()
-	return argon2.IDKey([]byte(password), salt, passes, memory, 1, n), nil
+	return argon2.IDKey([]byte(password), salt, passes, h.memoryKiB, 1, n), nil
 }
 
 // acquire waits for as many turns as have so much memory: at least one, and at most all.

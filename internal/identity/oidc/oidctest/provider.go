@@ -78,7 +78,7 @@ func New(t testing.TB, nodes int) *Provider {
 // add makes a node.
 func (p *Provider) add(t testing.TB, parts *storetest.Parts) {
 	all := people.New(people.Options{
-		Store: parts.Store, Catalog: parts.Catalog, Passwords: password.NewHasher(1 << 30), Now: p.Now,
+		Store: parts.Store, Catalog: parts.Catalog, Passwords: password.NewInsecureHasher(), Now: p.Now,
 	})
 	browsers := &auth.Browsers{People: all, Trusted: func(netip.Addr) bool { return false }}
 	logins, err := oidc.New(oidc.Options{

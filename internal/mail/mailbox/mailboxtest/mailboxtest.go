@@ -44,7 +44,7 @@ func New(t testing.TB, options ...func(*mailbox.Options)) *World {
 func On(t testing.TB, parts *storetest.Parts, options ...func(*mailbox.Options)) *World {
 	w := &World{Parts: parts, t: t, Spool: spool.New(t.TempDir(), 8<<20, 1<<30)}
 	w.People = people.New(people.Options{
-		Store: parts.Store, Catalog: parts.Catalog, Passwords: password.NewHasher(1 << 30), Now: w.Now,
+		Store: parts.Store, Catalog: parts.Catalog, Passwords: password.NewInsecureHasher(), Now: w.Now,
 		HostedAddresses: mta.HostedAddresses, PersonAt: mta.PersonAt,
 	})
 	o := mailbox.Options{Store: parts.Store, People: w.People, Now: w.Now}
