@@ -24,7 +24,11 @@ func showOwnJournal(c *request) error { return c.journal(c.Person().ID) }
 func showJournal(c *request) error { return c.journal("") }
 
 func (c *request) journal(personID string) error {
-	page, err := c.People.AuditLog().Read(c.Ctx, c.HTTP.URL.Query().Get("from"), personID, journalMax)
+	read := c.People.AuditLog().ReadOwn
+	if personID == "" {
+		read = c.People.AuditLog().Read
+	}
+	page, err := read(c.Ctx, c.HTTP.URL.Query().Get("from"), personID, journalMax)
 	if err != nil {
 		return err
 	}

@@ -54,3 +54,33 @@ func TestPagesSpanPendingAndFlushedEntries(t *testing.T) {
 		}
 	}
 }
+
+func TestAMemberSeesNeitherWhereOthersWereNorTheirFolders(t *testing.T) {
+	ctx, parts := t.Context(), storetest.New(t)
+	log := audit.NewLog(audit.Options{
+		Store: parts.Store, Catalog: parts.Catalog, Bucket: catalog.SystemBucket + "people", Now: time.Now,
+	})
+	ada, bob := audit.Actor{Person: "ada", Address: "192.0.2.1"}, audit.Actor{Person: "bob", Address: "192.0.2.2"}
+	for _, e := range []audit.Entry{
+		{By: ada, Action: audit.FilesShared, Person: "bob", Detail: "divorce: read"},
+		{By: bob, Action: audit.ShareLeft, Person: "bob", Detail: "divorce"},
+		{By: audit.Actor{Address: "192.0.2.3"}, Action: audit.GroupJoined, Person: "bob", Detail: "choir"},
+	} {
+		if err := log.Record(ctx, e.By, e); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for person, want := range map[string][]string{
+		"ada": {"192.0.2.1|divorce: read"},
+		"bob": {"|choir", "192.0.2.2|", "|read"},
+	} {
+		page, err := log.ReadOwn(ctx, "", person, 10)
+		var got []string
+		for _, e := range page.Entries {
+			got = append(got, e.By.Address+"|"+e.Detail)
+		}
+		if err != nil || !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, %v, want %q", person, got, err, want)
+		}
+	}
+}
