@@ -41,13 +41,13 @@ type exporter struct {
 // Export writes a Maildir with Sieve scripts for each mailbox, and the addresses as a virtual table.
 func Export(ctx context.Context, run *migrate.Run, dir string) ([]Config, error) {
 	e := &exporter{run: run, dir: dir, groups: make(map[string]string)}
-	hasAliases, err := e.writeAliases(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("export the addresses: %w", err)
-	}
 	owners, err := e.owners(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list the mailboxes: %w", err)
+	}
+	hasAliases, err := e.writeAliases(ctx, owners)
+	if err != nil {
+		return nil, fmt.Errorf("export the addresses: %w", err)
 	}
 	together, ctx := errgroup.WithContext(ctx)
 	together.SetLimit(defaultParallel)
@@ -99,7 +99,7 @@ func (e *exporter) owners(ctx context.Context) ([]admin.MailOwner, error) {
 	})
 }
 
-func (e *exporter) writeAliases(ctx context.Context) (written bool, _ error) {
+func (e *exporter) writeAliases(ctx context.Context, owners []admin.MailOwner) (written bool, _ error) {
 	var domains []admin.MailDomain
 	var addresses []admin.MailAddress
 	err := e.run.Target.Do(ctx, func(c *adminclient.Client) (err error) {
@@ -121,8 +121,16 @@ func (e *exporter) writeAliases(ctx context.Context) (written bool, _ error) {
 			e.run.Notice(d.Name, "the export does not say that the domain belongs to "+owner)
 		}
 	}
+	isExported := map[string]bool{"": true}
+	for _, o := range owners {
+		isExported[ownerName(o)] = true
+	}
 	count := 0
 	for _, a := range addresses {
+		if !isExported[ownerName(a.MailOwner)] {
+			e.run.Notice(a.Address, "its owner was erased or deleted, so the address is only reserved")
+			continue
+		}
 		if strings.ContainsAny(strings.Join(a.Forward, ""), " ,\"") {
 			e.run.Omit(a.Address, "it forwards to an address that a virtual table cannot hold")
 			continue

@@ -7,12 +7,14 @@ import (
 	"strings"
 	"testing"
 
+	"grange/internal/cluster/catalog"
 	"grange/internal/mail/mailbox"
 	"grange/internal/mail/mailbox/filter"
 	"grange/internal/mail/mailbox/mailboxtest"
 	"grange/internal/mail/mta"
 	"grange/internal/migrate"
 	"grange/internal/migrate/mailboxes"
+	"grange/internal/store/db"
 )
 
 func TestSieveScriptsMoveUnlessTheMemberHasHerOwn(t *testing.T) {
@@ -222,4 +224,20 @@ func TestAnExportReadsBackEqual(t *testing.T) {
 	wantLines(t, []string{s.Scripts[s.Active]}, "keep;")
 	rules.Rules[0].Folder = second.folderID(newAda, "a.b/cur")
 	wantLines(t, []string{fmt.Sprint(s.Rules, s.Vacation)}, fmt.Sprint(rules.Rules, rules.Vacation))
+}
+
+func TestTheAddressOfAGroupThatAnEarlierReleaseDeletedIsNoAliasInAnExport(t *testing.T) {
+	w, second := newWorld(t), newWorld(t)
+	choir := w.Group("choir")
+	w.Address("choir@example.org", mta.Owner{Group: choir.ID})
+	w.Must(db.RawSetting(catalog.PeopleSettings+"group/").Set(t.Context(), w.Catalog, choir.ID, nil))
+	w.Group("board") // any change of people
+	var entries []mailboxes.Config
+	w.wantFindings(w.withRun(migrate.Apply, func(run *migrate.Run) (err error) {
+		entries, err = mailboxes.Export(t.Context(), run, second.dir)
+		return err
+	}), "choir@example.org: its owner was erased or deleted")
+	for _, second.config = range entries {
+		second.sync(migrate.Apply)
+	}
 }
