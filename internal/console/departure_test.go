@@ -18,6 +18,7 @@ import (
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/identity/userdata"
+	"grange/internal/lib/phrase"
 	"grange/internal/mail/lists"
 	"grange/internal/mail/mailbox"
 	"grange/internal/mail/mta"
@@ -118,6 +119,28 @@ func TestWhatALeavingMemberSharedOutlivesHerAndNothingElse(t *testing.T) {
 	w.equal("the site's account", w.bucket("concerts").Account, w.choir.Account)
 	w.equal("the list's owners", w.listSettings().Owners, []lists.Holder{{Group: w.choir.ID}})
 	w.equal("treasurers", valueOf(w.options.Affairs.Settings()).Officers[association.Treasurer], []string{w.cleo.ID})
+}
+
+func TestAForwardIsHandedOverOnlyToAnAddressAlsoAfterTheErasure(t *testing.T) {
+	t.Parallel()
+	w, ctx := newFullWorld(t), t.Context()
+	dan := w.node.Person("dan")
+	w.node.Address("dan.smith@example.org", mta.Owner{Person: dan.ID})
+	w.node.Address("treasurer@example.org", mta.Owner{}, "dan.smith@example.org")
+	valueOf(w.people.SetState(ctx, testActor, dan.ID, people.Leaving))
+	w.must(w.people.Erase(ctx, testActor, dan.ID))
+	left := w.holdings("dan")
+	if len(left) != 1 || left[0].Name != "treasurer@example.org" {
+		t.Fatalf("left after the erasure: %+v", left)
+	}
+	owner := func(name string) userdata.Owner { return valueOf(w.people.OwnerByName(ctx, name)) }
+	refusal, ok := errors.AsType[*phrase.Error](w.people.CheckHandOver(ctx, owner("dan"), left[0], owner("choir")))
+	if !ok || !strings.Contains(refusal.Error(), "choir needs a mail address before treasurer@example.org") {
+		t.Errorf("a group without an address: got %v", refusal)
+	}
+	w.node.Address("choir@example.org", mta.Owner{Group: w.choir.ID})
+	w.must(w.people.HandOver(ctx, testActor, owner("dan"), left[0], owner("choir")))
+	w.equal("left to hand over", len(w.holdings("dan")), 0)
 }
 
 // dissolveChoir gives the choir one of everything, and takes its members out.

@@ -17,6 +17,7 @@ type Departures interface {
 	OwnerByName(ctx context.Context, name string) (userdata.Owner, error)
 	Holdings(ctx context.Context, o userdata.Owner) ([]userdata.Holding, error)
 	UserLabels(h userdata.Holding, nameOf func(*people.Person) string) []string
+	CheckHandOver(ctx context.Context, from userdata.Owner, h userdata.Holding, to userdata.Owner) error
 	HandOver(ctx context.Context, by people.Actor, from userdata.Owner, h userdata.Holding, to userdata.Owner) error
 	EraseGroup(ctx context.Context, by people.Actor, o userdata.Owner) error
 }
@@ -72,6 +73,11 @@ func (s *Server) handOver(r *http.Request, choice admin.HandOver) (admin.Holding
 		}
 		return !goesWithTheRest(h, from, to)
 	})
+	for _, h := range all {
+		if err := s.o.People.CheckHandOver(ctx, from, h, to); err != nil {
+			return admin.HoldingList{}, err
+		}
+	}
 	for _, h := range all {
 		if err := s.o.People.HandOver(ctx, operator(r), from, h, to); err != nil {
 			return admin.HoldingList{}, err

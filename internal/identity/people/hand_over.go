@@ -80,7 +80,15 @@ func (s *People) CheckHandOver(ctx context.Context, from userdata.Owner, h userd
 		return &phrase.Error{Phrase: phrase.New("hand-over.needs-person", h.Name)}
 	case to.ID == from.ID:
 		return ErrRecipient
-	case to.IsGroup:
+	}
+	if err := s.checkActive(ctx, to); err != nil || h.CheckRecipient == nil {
+		return err
+	}
+	return h.CheckRecipient(to)
+}
+
+func (s *People) checkActive(ctx context.Context, to userdata.Owner) error {
+	if to.IsGroup {
 		_, err := s.Group(ctx, to.ID)
 		return err
 	}

@@ -44,6 +44,8 @@ type Holding struct {
 	Public bool
 	// NeedsPerson says that no group can take it. NeedsAccount says that the recipient stores it.
 	NeedsPerson, NeedsAccount bool
+	// CheckRecipient tells why a person or a group cannot take it now, before anything is handed over. It may be nil.
+	CheckRecipient func(to Owner) error
 	// HandOver gives it to an active person or a group, after which it is no longer listed. It does not check the actor's
 	// rights, and may be repeated after a failure. nil: it cannot be handed over.
 	HandOver func(ctx context.Context, by audit.Actor, to Owner) error

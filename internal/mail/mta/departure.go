@@ -11,6 +11,7 @@ import (
 	"grange/internal/identity/audit"
 	"grange/internal/identity/people"
 	"grange/internal/identity/userdata"
+	"grange/internal/lib/phrase"
 	"grange/internal/store/db"
 )
 
@@ -30,7 +31,8 @@ func (m *MTA) addressHoldings(_ context.Context, o userdata.Owner) (all []userda
 	}
 	isForeign := func(target string) bool {
 		p, _ := parsePath(target)
-		a, _, _ := loadAddress(o.Catalog, p) // one that cannot be read is not known to be hers
+		// Her addresses count also after her erasure has removed them. One that cannot be read is not known to be hers.
+		a, _, _ := findSetting(o.Catalog, addressSettings, addressKey(p.base()))
 		return a == nil || a.Owner != ownerFor(o)
 	}
 	for _, a := range addresses {
@@ -47,13 +49,16 @@ func (m *MTA) addressHoldings(_ context.Context, o userdata.Owner) (all []userda
 			}
 		case a.Owner == Owner{} && !o.IsGroup && !slices.ContainsFunc(a.Forward, isForeign):
 			h.Type = userdata.MailAddress
+			h.CheckRecipient = func(to userdata.Owner) error {
+				_, err := forwardTarget(a, to)
+				return err
+			}
 			h.HandOver = func(ctx context.Context, by people.Actor, to userdata.Owner) error {
-				own, _, err := addressesOf(to.Catalog, ownerFor(to))
-				own = slices.DeleteFunc(own, func(a *Address) bool { return a.Throwaway })
-				if len(own) == 0 {
-					return cmp.Or(err, ErrNotFound)
+				target, err := forwardTarget(a, to)
+				if err != nil {
+					return err
 				}
-				return m.ChangeAddress(ctx, by, a.Address, func(s *AddressSettings) { s.Forward = []string{own[0].Address} })
+				return m.ChangeAddress(ctx, by, a.Address, func(s *AddressSettings) { s.Forward = []string{target} })
 			}
 		case a.ForwardedBy == o.ID:
 			grant := m.addressGrant(o.Catalog, a)
@@ -67,6 +72,19 @@ func (m *MTA) addressHoldings(_ context.Context, o userdata.Owner) (all []userda
 		all = append(all, h)
 	}
 	return all, nil
+}
+
+// forwardTarget is where an address of the association forwards to once it is handed over.
+func forwardTarget(a *Address, to userdata.Owner) (string, error) {
+	own, _, err := addressesOf(to.Catalog, ownerFor(to))
+	if err != nil {
+		return "", err
+	}
+	first := slices.IndexFunc(own, func(a *Address) bool { return !a.Throwaway })
+	if first < 0 {
+		return "", &phrase.Error{Kind: phrase.InUse, Phrase: phrase.New("hand-over.no-address", a.Address, to.Name)}
+	}
+	return own[first].Address, nil
 }
 
 // handOverAddress gives an address to a new owner, as an alias and without its forwards.
