@@ -15,7 +15,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -200,7 +199,7 @@ func (f *Files) Create(ctx context.Context, p *people.Person, account id.Account
 
 // Prefetch starts the barriers that a request for a top-level folder will need. See store.Store.Prefetch.
 func (f *Files) Prefetch(ctx context.Context, folderID string) {
-	bucket, _, _ := strings.Cut(folderID, shareSeparator)
+	bucket, _, _ := parseFolderID(f.o.Catalog.View(), folderID)
 	if quorum.MayWrite(ctx) { // which may change the links to a file
 		f.o.Store.Prefetch(ctx, bucket, linksBucket)
 	} else {

@@ -66,7 +66,9 @@ func (f *Files) linkGrantsIn(
 	if !relevant {
 		return nil, nil
 	}
-	template := people.Grant{Kind: people.GrantShareLink, Name: b.Name, Lapsed: p.State != people.Active}
+	template := people.Grant{
+		Kind: people.GrantShareLink, Name: b.Name, Title: folderName(b), Lapsed: p.State != people.Active,
+	}
 	if groupID != "" {
 		manages, err := people.Snapshot{View: v}.Manages(p, groupID)
 		if err != nil {

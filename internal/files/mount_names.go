@@ -184,6 +184,9 @@ func (f *Files) rememberedMount(p *people.Person, name string) *TopFolder {
 	if c.Share != "" {
 		top.ID += shareSeparator + c.Share
 	}
+	if part := partFolderID(b, c.Share); nameDigest(part) == c.FolderID {
+		top.ID = part
+	}
 	if nameDigest(top.ID) != c.FolderID { // the bucket was renamed, or is being restored
 		return nil
 	}

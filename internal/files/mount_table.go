@@ -8,7 +8,6 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"slices"
-	"strings"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -59,10 +58,9 @@ func nameDigest(text string) string {
 }
 
 func targetOf(top *TopFolder) mountTarget {
-	_, share, _ := strings.Cut(top.ID, shareSeparator)
 	return mountTarget{
-		Bucket: top.Bucket.ID, Created: top.Bucket.Created.UnixMilli(), Share: share, FolderID: nameDigest(top.ID),
-		Path: nameDigest(top.Path + top.File), Own: top.IsOwn(),
+		Bucket: top.Bucket.ID, Created: top.Bucket.Created.UnixMilli(), Share: top.shareKey(),
+		FolderID: nameDigest(top.ID), Path: nameDigest(top.Path + top.File), Own: top.IsOwn(),
 	}
 }
 

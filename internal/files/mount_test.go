@@ -156,6 +156,34 @@ func TestAReturningMountLeavesItsPathToWhatTheHomeHasThere(t *testing.T) {
 	w.equal(w.syncMounts(bob)["scores (choir)/"], scores)
 }
 
+func TestASyncAppCannotTakeTheNameOfAMountThatIsAway(t *testing.T) {
+	w, ctx := newWorld(t), t.Context()
+	bob := w.person("bob")
+	choir := w.group("choir", bob)
+	w.folder(choir.Account, "scores")
+	own, err := w.CreateFolder(ctx, bob, bob.Account, "drafts")
+	w.is(err, nil)
+	scores := w.syncMounts(bob)["scores/"]
+	w.is(w.o.People.Leave(ctx, operator, bob.ID, choir.ID), nil)
+	w.is(w.openAs(bob, own).Remove(ctx), nil)
+	resolve := func(path string) error {
+		v, err := w.OpenSyncView(ctx, bob, Request{})
+		w.is(err, nil)
+		defer v.Close()
+		_, _, err = v.Resolve(ctx, path)
+		return err
+	}
+	w.is(resolve("scores"), ErrFormerMount)
+	w.is(resolve("scores/unsynced.txt"), ErrFormerMount)
+	w.is(resolve("drafts/new.txt"), nil)
+	w.is(w.o.People.Join(ctx, operator, bob.ID, choir.ID, false), nil)
+	w.equal(w.syncMounts(bob)["scores/"], scores)
+
+	w.is(w.o.People.Leave(ctx, operator, bob.ID, choir.ID), nil)
+	w.is(w.put(w.openAs(bob, "bob-files"), "scores/private", "x"), nil)
+	w.is(resolve("scores/private"), nil)
+}
+
 func TestNoFolderIsListedOrMadeAndNoLinkDeletedDuringARestore(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	link := w.share(w.tree(), NewLink{Lasts: time.Hour})

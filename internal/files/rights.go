@@ -56,9 +56,6 @@ func (a *Access) UnmarshalText(text []byte) error {
 // websiteDocument is the document of a bucket that is served as a site.
 const websiteDocument = "website"
 
-// shareSeparator stands between the bucket's name and the share's key in a folder ID. No bucket name has it.
-const shareSeparator = "~"
-
 // personRights computes one person's access from a view of the catalog.
 type personRights struct {
 	people.Snapshot
@@ -151,7 +148,7 @@ func (f *Files) ownerIfIssuerManages(v catalog.View, b *catalog.Bucket, g *share
 func (f *Files) sharedFolder(
 	r *personRights, b *catalog.Bucket, record *folderRecord, s *shareRecord,
 ) (TopFolder, error) {
-	top := TopFolder{ID: b.Name + shareSeparator + s.Key, Kind: SharedFolder, Bucket: b, Path: s.Path}
+	top := TopFolder{ID: shareFolderID(r.View, b, s), Kind: SharedFolder, Bucket: b, Path: s.Path}
 	if s.hasEnded(r.now) || isWebsite(b) {
 		return top, nil
 	}
@@ -184,7 +181,7 @@ func (f *Files) sharedFolder(
 
 // findTopFolder looks up a folder ID for a person. It is ErrNotFound if she has no access.
 func (f *Files) findTopFolder(v catalog.View, p *people.Person, folderID string) (TopFolder, error) {
-	bucket, key, isShare := strings.Cut(folderID, shareSeparator)
+	bucket, key, isShare := parseFolderID(v, folderID)
 	b, err := v.BucketByName(bucket)
 	if errors.Is(err, catalog.ErrNotFound) || store.IsServiceBucket(bucket) || p.State != people.Active {
 		return TopFolder{}, ErrNotFound

@@ -159,7 +159,7 @@ func (t *Tree) ShareWith(
 			s = &record.Shares[len(record.Shares)-1]
 		}
 		s.Ends = time.Time{}
-		result = ShareResult{FolderID: t.Bucket.Name + shareSeparator + s.Key}
+		result = ShareResult{FolderID: shareFolderID(f.o.Catalog.View(), t.Bucket, s)}
 		for _, r := range to {
 			grant := shareGrant{
 				Recipient: r.ID(), Group: r.Group != nil, Access: level, Issuer: t.person.ID, Created: f.o.Now(),
@@ -290,8 +290,8 @@ func (f *Files) revokeGrant(
 
 // LeaveShare gives up a share that the person has received. A group of hers keeps it for its other members.
 func (t *Tree) LeaveShare(ctx context.Context, by people.Actor) error {
-	_, key, isShare := strings.Cut(t.top.ID, shareSeparator)
-	if !isShare {
+	key := t.top.shareKey()
+	if key == "" {
 		return ErrDenied
 	}
 	p := t.person

@@ -351,3 +351,30 @@ func TestSharingDoesNotTellAnUnlistedName(t *testing.T) {
 	w.group("choir", eve)
 	wantLabel("Evelyne Martin")
 }
+
+func TestAShareOfAPartDoesNotNameTheFolderAroundIt(t *testing.T) {
+	w, ctx := newWorld(t), t.Context()
+	bob := w.person("bob")
+	private := w.openAs(w.ada, w.folder(w.ada.Account, "Divorce"))
+	w.is(w.put(private, "Recipes/soup", "leeks"), nil)
+	shared, err := private.ShareWith(ctx, operator, "Recipes/", []Recipient{{Person: bob}}, ReadAccess)
+	w.is(err, nil)
+	his, err := w.TopFolders(ctx, bob)
+	w.is(err, nil)
+	if strings.Contains(shared.FolderID, "divorce") || his[0].ID != shared.FolderID {
+		t.Errorf("the share has the ID %q, and is listed as %q", shared.FolderID, his[0].ID)
+	}
+	earlierLink := private.Bucket.Name + "~" + his[0].shareKey()
+	w.equal(w.openAs(bob, earlierLink).Name(), "Recipes")
+	w.equal(w.openAs(bob, shared.FolderID).Name(), "Recipes")
+	w.equal(w.rememberedMount(bob, "Recipes").ID, shared.FolderID)
+	whole, _, _ := strings.Cut(shared.FolderID, "~")
+	for _, folderID := range []string{whole, whole + "~", "N1~" + his[0].shareKey(), "N~"} {
+		w.is(second(w.Open(ctx, bob, folderID, Request{})), ErrNotFound)
+	}
+
+	w.is(private.Rename(ctx, "Papers"), nil)
+	grants, err := w.shareGrants(ctx, w.ada)
+	w.is(err, nil)
+	w.equal(grants[0].PrivateLabel(), "Papers → bob Recipes/")
+}

@@ -19,6 +19,10 @@ var cameraFolders = []string{"instantupload", "photos", "camera"}
 // S3. The mount was there first, so the path stays its own.
 const displacedSuffix = " (home)"
 
+// ErrFormerMount is the ErrNotFound of a path that led into another owner's folder. Nothing can be created there by
+// sync: an app would upload its leftovers into the home folder, and keep them there when the mount returns.
+var ErrFormerMount = fmt.Errorf("%w: the name was that of a mount", ErrNotFound)
+
 // Mounts returns the top folders other than the home folder. A new mount that would hide an entry of the home folder
 // gets its owner's name or a number added.
 func (v *SyncView) Mounts(ctx context.Context) ([]SyncMount, error) {
@@ -47,6 +51,7 @@ func (v *SyncView) Mounts(ctx context.Context) ([]SyncMount, error) {
 			}
 			mounts[i] = SyncMount{Prefix: name + "/", Folder: *top}
 		}
+		v.mountNames = t
 		return t.added, nil
 	})
 	if err != nil {
@@ -101,7 +106,18 @@ func (v *SyncView) Resolve(ctx context.Context, path string) (m SyncMount, inTre
 			return v.Home(), stored + path[len(first):], err
 		}
 	}
-	return v.Home(), path, nil
+	return v.Home(), path, v.checkNoFormerMount(ctx, first)
+}
+
+// checkNoFormerMount accepts a former mount's name only if she has made such an entry in the home folder by other means.
+func (v *SyncView) checkNoFormerMount(ctx context.Context, name string) error {
+	if c := v.mountNames.byExact[nameDigest(name)]; c == nil || c.Own {
+		return nil
+	}
+	if exists, err := v.isInHome(ctx, name); exists || err != nil {
+		return err
+	}
+	return ErrFormerMount
 }
 
 // displacedName is the name under which the view shows the home folder's entry with a mount's name; "": it has none.

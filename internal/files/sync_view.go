@@ -27,6 +27,7 @@ type SyncView struct {
 	trees   map[string]*Tree // by folder ID
 	indexes map[*Tree]*SyncIndex
 
+	mountNames  *mountTable       // set with mounts
 	displaced   map[string]string // see HomePath
 	fingerprint string            // "" until Fingerprint has found it
 }

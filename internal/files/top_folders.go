@@ -34,7 +34,7 @@ const (
 // TopFolder is a top-level folder as one person has it: a bucket of hers or of one of her groups, or a file or folder
 // that was shared with her.
 type TopFolder struct {
-	// ID is what Open takes: the bucket's name, followed by a key for a share. A rename does not change it.
+	// ID is what Open takes; see parseFolderID. A rename does not change it.
 	ID string
 	// Name is what she sees. In TopFolders it is unique among hers, and is a valid file name.
 	Name   string

@@ -64,6 +64,8 @@ func (c *call) transfer(ctx context.Context) error {
 	}
 	to, err := c.find(ctx, destination)
 	switch {
+	case errors.Is(err, files.ErrFormerMount):
+		return errFormerMount
 	case errors.Is(err, files.ErrNotFound), err == nil && to.path == "":
 		return errTop
 	case err != nil:

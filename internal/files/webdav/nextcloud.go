@@ -78,6 +78,9 @@ func (c *call) cutOwnPrefix(ctx context.Context, urlPath, prefix string) (base, 
 	return prefix + login + "/", below, err
 }
 
+var errFormerMount = dav.Refuse(http.StatusForbidden,
+	"A group folder or a share that you no longer have had this name. Rename your folder to sync it.")
+
 // findInView is find for one of Nextcloud's paths.
 func (c *call) findInView(ctx context.Context, urlPath string) (*resource, error) {
 	base, below, err := c.cutOwnPrefix(ctx, urlPath, nextcloudOldPrefix)

@@ -275,6 +275,9 @@ func TestSharesShowTheirRightsAndTheirChanges(t *testing.T) {
 	a.Must(a.openHome().Unshare(t.Context(), filestest.Operator, "work/plans/", a.bob().ID))
 	rootChanged("the end of the share", true)
 	a.lists("", "choir/")
+	a.ask(404, "PROPFIND plans", "", "Depth: 1")
+	a.ask(403, "MKCOL plans", "") // for a file that the app had not uploaded
+	a.ask(403, "PUT plans/unsynced", "x")
 
 	a.shareWithBob("work/secret", files.ReadAccess)
 	a.lists("secret", "secret")

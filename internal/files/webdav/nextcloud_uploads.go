@@ -70,6 +70,9 @@ func (c *call) serveUploads(ctx context.Context) error {
 // Destination, so one that cannot be found is left to the final MOVE.
 func (c *call) checkAnnounced(ctx context.Context) error {
 	to, err := c.findInView(ctx, dav.PathOf(c.Header.Get("Destination")))
+	if errors.Is(err, files.ErrFormerMount) {
+		return errFormerMount
+	}
 	if err != nil {
 		return nil //nolint:nilerr // see above
 	}

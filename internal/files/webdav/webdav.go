@@ -116,6 +116,9 @@ func (c *call) serve(ctx context.Context) (err error) {
 	c.how.Tokens = tokensOf(c.lists)
 	c.resource, err = c.find(ctx, c.URL.Path)
 	if errors.Is(err, files.ErrNotFound) && !reads && c.Method != http.MethodDelete {
+		if errors.Is(err, files.ErrFormerMount) {
+			return errFormerMount
+		}
 		return c.makeBucket(ctx)
 	}
 	if err == nil {

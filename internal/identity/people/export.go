@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"strings"
 	"time"
 
 	"grange/internal/identity/audit"
@@ -69,9 +68,9 @@ func (s *People) downloadPerson(ctx context.Context, a *userdata.Archive) error 
 	if err != nil {
 		return err
 	}
-	var listed []exportedGrant
+	listed := []exportedGrant{}
 	for _, g := range grants {
-		listed = append(listed, exportedGrant{g.Kind, strings.TrimSpace(g.Name + " " + g.PrivateName), g.Created})
+		listed = append(listed, exportedGrant{g.Kind, g.PrivateLabel(), g.Created})
 	}
 	return errors.Join(a.AddJSON("person.json", about), a.AddJSON("grants.json", listed))
 }
@@ -115,7 +114,7 @@ func (s *People) about(ctx context.Context, p *Person) (*export, error) {
 		})
 	}
 	for from := ""; ; {
-		page, err := s.auditLog.Read(ctx, from, p.ID, exportPageSize)
+		page, err := s.auditLog.ReadOwn(ctx, from, p.ID, exportPageSize)
 		if err != nil {
 			return nil, err
 		}

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"grange/internal/identity/audit"
@@ -24,6 +25,8 @@ type Grant struct {
 	ID string
 	// Name may be shown to administrators. PrivateName is for the issuer and the managers of Groups only.
 	Name, PrivateName string
+	// Title replaces Name for those who see PrivateName, where members know the thing by another name than operators.
+	Title string
 	// Groups are the ids of the groups whose resources the grant opens.
 	Groups  []string
 	Created time.Time // zero: unknown
@@ -33,6 +36,11 @@ type Grant struct {
 	Revoke func(context.Context, audit.Actor) error
 	// Adopt makes the actor the issuer, if she could issue the grant. nil: the former issuer knows its secret.
 	Adopt func(context.Context, audit.Actor) error
+}
+
+// PrivateLabel describes the grant to its issuer, or to a manager of its groups.
+func (g Grant) PrivateLabel() string {
+	return strings.TrimSpace(cmp.Or(g.Title, g.Name) + " " + g.PrivateName)
 }
 
 // GrantsDuty is a GrantsFunc or NotApplicable.

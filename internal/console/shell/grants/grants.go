@@ -4,7 +4,6 @@ package grants
 
 import (
 	"slices"
-	"strings"
 
 	"grange/internal/console/shell"
 	"grange/internal/identity/people"
@@ -40,7 +39,7 @@ func ListFor(c *shell.Request, p *people.Person, path string, inScope func(peopl
 		row := Row{Grant: g, Label: g.Name, Adoptable: g.Lapsed && g.Adopt != nil && !isOwn}
 		manages := c.Group != nil && slices.Contains(g.Groups, c.Group.ID) && slices.Contains(c.Group.Managers, c.Person().ID)
 		if isOwn || manages {
-			row.Label = strings.TrimSpace(g.Name + " " + g.PrivateName)
+			row.Label = g.PrivateLabel()
 		}
 		list.Rows = append(list.Rows, row)
 		list.HasLapsed = list.HasLapsed || g.Lapsed
