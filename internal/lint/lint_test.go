@@ -9,8 +9,10 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"unicode/utf8"
 )
@@ -30,7 +32,23 @@ type goFile struct {
 
 func (f goFile) isTest() bool { return strings.HasSuffix(f.path, "_test.go") }
 
+// parsed keeps what goFiles has read, which takes seconds.
+var parsed struct {
+	sync.Mutex
+	files []goFile
+}
+
 func goFiles(t *testing.T) []goFile {
+	t.Helper()
+	parsed.Lock()
+	defer parsed.Unlock()
+	if parsed.files == nil {
+		parsed.files = parseGoFiles(t)
+	}
+	return slices.Clone(parsed.files)
+}
+
+func parseGoFiles(t *testing.T) []goFile {
 	t.Helper()
 	var files []goFile
 	walk(t, ".go", func(path string, text []byte) {
@@ -293,4 +311,13 @@ func TestSettingsInTheDocumentsExist(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestOnlyTestsHashPasswordsCheaply(t *testing.T) {
+	for _, f := range goFiles(t) {
+		isForTests := f.isTest() || strings.HasSuffix(f.syntax.Name.Name, "test")
+		if !isForTests && bytes.Contains(f.text, []byte("password.NewInsecureHasher")) {
+			t.Errorf("%s uses NewInsecureHasher <- please use the node's hasher", f.path)
+		}
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -29,15 +30,19 @@ import (
 	"grange/internal/store/storetest"
 )
 
-// newParts makes the store that a test of the suite runs on.
-var newParts = storetest.New
+// newParts makes the store that a test of the suite runs on. Tests run in parallel, so the test's name decides.
+func newParts(t testing.TB, options ...storetest.Option) *storetest.Parts {
+	t.Helper()
+	if strings.HasPrefix(t.Name(), "TestSuiteThroughANodeWithoutReplicas/") {
+		return storetest.Through(t, options...)
+	}
+	return storetest.New(t, options...)
+}
 
 // TestSuiteThroughANodeWithoutReplicas runs the tests of the store once more on a node of a cluster that has no replica
 // of any index group and no disk: it asks others for everything.
 func TestSuiteThroughANodeWithoutReplicas(t *testing.T) {
 	t.Parallel()
-	newParts = storetest.Through
-	defer func() { newParts = storetest.New }()
 	for name, test := range map[string]func(*testing.T){
 		"content":             TestContentComesBackAsItWasPut,
 		"ranges":              TestEveryRangeIsTheOneAskedFor,
