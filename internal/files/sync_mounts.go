@@ -109,7 +109,7 @@ func (v *SyncView) Resolve(ctx context.Context, path string) (m SyncMount, inTre
 	return v.Home(), path, v.checkNoFormerMount(ctx, first)
 }
 
-// checkNoFormerMount accepts a former mount's name only if she has made such an entry in the home folder by other means.
+// checkNoFormerMount accepts a former mount's name only if the home folder has got such an entry by other means.
 func (v *SyncView) checkNoFormerMount(ctx context.Context, name string) error {
 	if c := v.mountNames.byExact[nameDigest(name)]; c == nil || c.Own {
 		return nil

@@ -78,7 +78,7 @@ func (c *call) cutOwnPrefix(ctx context.Context, urlPath, prefix string) (base, 
 	return prefix + login + "/", below, err
 }
 
-var errFormerMount = dav.Refuse(http.StatusForbidden,
+var errFormerMount = dav.Refuse(http.StatusConflict,
 	"A group folder or a share that you no longer have had this name. Rename your folder to sync it.")
 
 // findInView is find for one of Nextcloud's paths.

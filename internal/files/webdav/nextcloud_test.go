@@ -276,8 +276,8 @@ func TestSharesShowTheirRightsAndTheirChanges(t *testing.T) {
 	rootChanged("the end of the share", true)
 	a.lists("", "choir/")
 	a.ask(404, "PROPFIND plans", "", "Depth: 1")
-	a.ask(403, "MKCOL plans", "") // for a file that the app had not uploaded
-	a.ask(403, "PUT plans/unsynced", "x")
+	a.ask(409, "MKCOL plans", "") // for a file that the app had not uploaded
+	a.ask(409, "PUT plans/unsynced", "x", "X-NC-WebDAV-Auto-Mkcol: 1")
 
 	a.shareWithBob("work/secret", files.ReadAccess)
 	a.lists("secret", "secret")

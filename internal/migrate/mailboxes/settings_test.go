@@ -232,6 +232,7 @@ func TestTheAddressOfAGroupThatAnEarlierReleaseDeletedIsNoAliasInAnExport(t *tes
 	w.Address("choir@example.org", mta.Owner{Group: choir.ID})
 	w.Must(db.RawSetting(catalog.PeopleSettings+"group/").Set(t.Context(), w.Catalog, choir.ID, nil))
 	w.Group("board") // any change of people
+	second.Group("board")
 	var entries []mailboxes.Config
 	w.wantFindings(w.withRun(migrate.Apply, func(run *migrate.Run) (err error) {
 		entries, err = mailboxes.Export(t.Context(), run, second.dir)
