@@ -3,10 +3,12 @@ package adminserver
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 
 	"grange/internal/admin"
 	"grange/internal/cluster/catalog"
+	"grange/internal/identity/people"
 	"grange/internal/lib/id"
 	"grange/internal/store/access"
 	"grange/internal/store/db"
@@ -137,10 +139,42 @@ func (s *Server) deleteAccount(r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if err := s.checkUnowned(r.Context(), a); err != nil {
+		return err
+	}
 	if err := s.o.Catalog.DeleteAccount(r.Context(), a.ID); err != nil {
 		return err
 	}
 	return s.setNewBuckets(r.Context(), a.ID, "")
+}
+
+// checkUnowned refuses the account of a person or a group, who could not work or leave without it.
+func (s *Server) checkUnowned(ctx context.Context, a catalog.Account) error {
+	owner, err := s.o.People.AuditSubject(ctx, a.ID)
+	if err != nil {
+		return err
+	}
+	switch {
+	case owner.Person != "":
+		p, err := s.o.People.Person(ctx, owner.Person)
+		if err != nil || p.State == people.Erased {
+			return err
+		}
+		return &admin.Error{
+			Code:    admin.InUse,
+			Message: fmt.Sprintf(`account %s belongs to a person: use "grange person close %s"`, a.Name, p.Name),
+		}
+	case owner.Group != "":
+		g, err := s.o.People.Group(ctx, owner.Group)
+		if err != nil {
+			return err
+		}
+		return &admin.Error{
+			Code:    admin.InUse,
+			Message: fmt.Sprintf(`account %s belongs to a group: use "grange group delete %s"`, a.Name, g.Name),
+		}
+	}
+	return nil
 }
 
 // optionalAccount is the account that the query names, nil when it names none.

@@ -59,3 +59,24 @@ func TestAMemberSeesInTheJournalWhatOperatorsDidToHerKeysAndBuckets(t *testing.T
 		t.Errorf("by %+v\n%s", page.Entries[0].By, diff)
 	}
 }
+
+func TestTheAccountOfAPersonOrAGroupIsNotDeletedByItself(t *testing.T) {
+	w, ctx := newWorld(t), t.Context()
+	_, _, err := w.server.o.People.Create(ctx, people.Actor{}, people.NewPerson{Name: "ada"})
+	must(t, err)
+	_, err = w.server.o.People.CreateGroup(ctx, people.Actor{}, people.NewGroup{Name: "choir", Account: true})
+	must(t, err)
+	_, err = w.parts.Catalog.CreateAccount(ctx, "robots", "")
+	must(t, err)
+	for account, advice := range map[string]string{
+		"ada": "person close ada", "choir": "group delete choir", "robots": "",
+	} {
+		r := httptest.NewRequestWithContext(ctx, "DELETE", "/v1/accounts/"+account, nil)
+		r.Header.Set("Authorization", "Bearer "+testToken)
+		answer := httptest.NewRecorder()
+		w.server.ServeHTTP(answer, r)
+		if (answer.Code < 300) != (advice == "") || !strings.Contains(answer.Body.String(), advice) {
+			t.Errorf("%s: got %d %s, want the advice %q", account, answer.Code, answer.Body, advice)
+		}
+	}
+}
