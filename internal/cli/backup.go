@@ -164,7 +164,7 @@ func do(what string) func([]string) (admin.BackupJob, error) {
 func (a *app) backupCommand() *cobra.Command {
 	t := &backupTarget{a: a}
 	c := &cobra.Command{
-		Use: "backup TARGET", Short: "Back up the whole cluster, or manage backups", Args: exactly("TARGET"),
+		Use: "backup TARGET", Short: "Back up the whole cluster, or manage backups", Args: targetNotCommand,
 		Long: `Back up accounts, keys, settings and all buckets, with every object version and
 K2V item. Only data that the target lacks is sent, and each backup can be
 restored on its own. The backup runs on the node. Interrupt it with Ctrl-C and
@@ -218,6 +218,16 @@ restored without the passphrase, so keep a paper copy off-site.
 		},
 	)
 	return t.at(c)
+}
+
+// targetNotCommand accepts one TARGET, unless that is a bare word which names no directory: a mistyped subcommand.
+func targetNotCommand(c *cobra.Command, args []string) error {
+	if len(args) > 0 && !strings.Contains(args[0], "/") {
+		if _, err := os.Stat(args[0]); errors.Is(err, os.ErrNotExist) {
+			return usage(`%q is neither a command nor a target that "grange backup init" has made`, args[0])
+		}
+	}
+	return exactly("TARGET")(c, args)
 }
 
 func listBackups(w io.Writer, r admin.BackupResult) error {

@@ -37,7 +37,7 @@ func (a *app) personCreateCommand() *cobra.Command {
 		Args:  exactly("NAME"),
 		Long: `Create a person. With --password-file, set the first password. Otherwise send
 the printed link, where the person chooses one. To let people choose their own
-user name, use "grange person invite".`,
+username, use "grange person invite".`,
 	}
 	f := c.Flags()
 	f.StringVar(&n.Title, "title", "", "display `NAME`, such as \"Ada Lovelace\"")

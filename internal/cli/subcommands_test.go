@@ -80,6 +80,8 @@ func TestMistakenCommandsAreRefusedWithAdvice(t *testing.T) {
 		"mail domian add example.org":          `did you mean "domain"?`,
 		"bucket remvoe photos":                 `did you mean "remove"?`,
 		"backup chekc /mnt --read-data":        `did you mean "check"?`,
+		"backup drll":                          `did you mean "drill"?`,
+		"backup status":                        "neither a command nor a target",
 		"recover raeds on":                     `did you mean "reads"?`,
 		"completion bsah":                      `did you mean "bash"?`,
 		"person delete ada --yes":              `did you mean "close" or "erase"?`,
