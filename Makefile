@@ -1,13 +1,13 @@
 # Every target is one line of Go tooling; tools are pinned in tools/go.mod, away from the product's dependencies.
 .DEFAULT_GOAL := help
 .PHONY: help toolchain run cluster build quick test fresh-debian cluster-test migration-test geo geo-store internet soak-node
-.PHONY: aged-test release conform accept picture race fuzz sim sim-long soak lint generate verify-generate bench compare clean
+.PHONY: test-system test-long protoc aged-test release conform accept picture race fuzz sim sim-long soak lint generate verify-generate bench compare clean
 
 # scripts/install-go puts a Go there if the machine has none that is new enough.
 export PATH := $(CURDIR)/.tools/go/bin:$(PATH)
 export CGO_ENABLED = 0
-# As in a release, so that tests and releases share what is compiled.
-export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -trimpath
+# As in scripts/lib.sh, so that all builds share what is compiled.
+export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -trimpath -gcflags=all=-dwarf=false
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo development)
 LDFLAGS := -s -w -X grange/internal/node.version=$(VERSION)
 LINTER  := .tools/bin/golangci-lint
@@ -21,10 +21,10 @@ help: ## List the targets
 toolchain:
 	@scripts/install-go
 
-build quick test release conform race fuzz sim sim-long lint generate verify-generate bench: toolchain
+build quick test test-system test-long release conform race fuzz sim sim-long lint generate verify-generate bench: toolchain
 
 build: ## Build the program: bin/grange
-	go build -trimpath -ldflags '$(LDFLAGS)' -o bin/grange ./cmd/grange
+	GOGC=400 GOMEMLIMIT=1500MiB go build -ldflags '$(LDFLAGS)' -o bin/grange ./cmd/grange
 
 run: build ## Start a store with a bucket and a key ready, and tell how to use it
 	@tools/run.sh bin/grange
@@ -33,13 +33,19 @@ cluster: build ## Start three nodes in three zones on this machine, and tell how
 	@scripts/cluster
 
 # Most tests wait, so more packages and tests run beside each other than there are processors.
-quick: ## Run the tests that need neither root nor anything installed, without the long ones
-	go test -short -p 6 -parallel 4 -timeout 5m ./...
+quick: ## Run the unit tests without the slow ones
+	TEST_UNPRIVILEGED=true go test -short -p 6 -parallel 4 -timeout 5m ./...
 
-test: ## Install what the tests need, and run them all; STAGES="unit race" picks stages of scripts/test
+test: ## Run the unit tests, simulator, S3 conformance and aged association; STAGES="unit race" picks stages
 	@scripts/test $(STAGES)
 
-fresh-debian: ## Prove make run and make test in fresh roots of Debian 12 and 13 (needs root, takes hours)
+test-system: ## Install real clients and a browser, and test with them and in namespaces (needs root)
+	@scripts/test --system $(STAGES)
+
+test-long: ## Run every long form, or resume the last run (needs root, takes hours)
+	@scripts/test --long $(STAGES)
+
+fresh-debian: ## Prove make run and make test in a fresh root of Debian, as a user without sudo (needs root)
 	scripts/fresh-debian-test
 
 release: ## Make the files of a release: programs, Debian packages, images, what is inside, checksums
@@ -100,15 +106,18 @@ lint: $(LINTER) ## Check the style of Go, shell, JavaScript and Python, and the 
 	scripts/lint-scripts
 
 $(LINTER): tools/go.mod | toolchain
-	cd tools && go build -o ../$(LINTER) github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+	cd tools && GOGC=400 GOMEMLIMIT=1500MiB go build -o ../$(LINTER) github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 
-generate: .tools/bin/protoc-gen-go ## Write all generated files again
+generate: protoc .tools/bin/protoc-gen-go ## Write all generated files again
 	PATH="$(CURDIR)/.tools/bin:$$PATH" tools/generate.sh
+
+protoc:
+	@scripts/test-deps --generate
 
 .tools/bin/protoc-gen-go: tools/go.mod | toolchain
 	cd tools && go build -o ../$@ google.golang.org/protobuf/cmd/protoc-gen-go
 
-verify-generate: .tools/bin/protoc-gen-go ## Tell whether the generated files are what make generate writes
+verify-generate: protoc .tools/bin/protoc-gen-go ## Tell whether the generated files are what make generate writes
 	PATH="$(CURDIR)/.tools/bin:$$PATH" tools/verify-generate.sh
 
 bench: ## Run the benchmarks beside the code; see docs/reference/benchmarks.md for the store as a whole

@@ -2,7 +2,7 @@
 # Drives the built binary with clients and programs that nobody here wrote, from rclone and restic to Terraform and
 # PostgreSQL's backups. Some are built from test/programs, which takes some minutes the first time.
 #
-#   scripts/accept.sh          the form of a few minutes, part of make test
+#   scripts/accept.sh          the form of a few minutes, part of make test-system
 #   scripts/accept.sh --full   every number as large as promised, for make accept
 #
 # The browser tests follow, unless --no-browser or further arguments are given.
@@ -25,7 +25,7 @@ browser=true
 
 scripts/test-deps --full="$full"
 mkdir -p .tools/bin
-go build -o .tools/bin/grange ./cmd/grange
+with_fast_compiler go build -o .tools/bin/grange ./cmd/grange
 if [ $full = true ]; then scripts/test-programs --full; else scripts/test-programs; fi
 
 # A run's servers and files live in one directory, so that nothing is left behind however the run ends.

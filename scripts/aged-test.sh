@@ -2,8 +2,8 @@
 # Puts the aged association through restores, recoveries and departures.
 #
 #   scripts/aged-test.sh --loopback                       each event once; needs only Go; part of make test
-#   scripts/aged-test.sh                                  also ACME, DNS, outgoing mail and sync clients, in a network
-#                                                         namespace; needs root or unprivileged user namespaces
+#   scripts/aged-test.sh                                  also the earlier release, ACME, DNS, outgoing mail and sync
+#                                                         clients, in a network namespace; needs root or user namespaces
 #   scripts/aged-test.sh -aged.seed 7 -aged.rounds 10     other events, and more
 #
 # Further arguments go to go test, for example: scripts/aged-test.sh -run Attached -v
@@ -19,28 +19,20 @@ if [ "${1:-}" = --inside ]; then
 	exec "$@"
 fi
 
-release=4d254afd
-go build -o .tools/bin/grange ./cmd/grange
+with_fast_compiler go build -o .tools/bin/grange ./cmd/grange
 
 if [ "${1:-}" = --loopback ]; then
 	shift
-	earlier=""
-	if git cat-file -e "$release^{commit}" 2>/dev/null; then earlier=$(scripts/previous-release $release); fi
-	go_test -tags aged -vet=off -count=1 -timeout 120m ./test/aged -aged.loopback \
-		-aged.grange "$PWD/.tools/bin/grange" -aged.earlier "$earlier" "$@"
+	go_test -tags aged -count=1 -timeout 120m ./test/aged -aged.loopback -aged.grange "$PWD/.tools/bin/grange" "$@"
 	exit
 fi
 
 isolate="unshare --net --mount --pid --fork --kill-child --mount-proc"
 [ "$(id -u)" = 0 ] || isolate="$isolate --map-root-user"
-if ! $isolate true 2>/dev/null; then
-	say "skipping the aged association: this user cannot make namespaces"
-	echo "grange/test/aged: no namespaces" >>"${TEST_SKIPS:-/dev/null}"
-	exit 0
-fi
+$isolate true 2>/dev/null || skip_suite grange/test/aged "this user cannot make namespaces"
 if [ ! -x .tools/programs/pebble ] || [ ! -x .tools/calendars/bin/vdirsyncer ]; then scripts/test-deps; fi
-earlier=$(scripts/previous-release $release)
+earlier=$(scripts/previous-release 4d254afd)
 
-go_test -tags aged -vet=off -count=1 -parallel 4 -timeout 120m -exec "$isolate $PWD/scripts/aged-test.sh --inside" \
+go_test -tags aged -count=1 -parallel 4 -timeout 120m -exec "$plain_gc $isolate $PWD/scripts/aged-test.sh --inside" \
 	./test/aged -aged.grange "$PWD/.tools/bin/grange" -aged.earlier "$earlier" \
 	-aged.pebble "$PWD/.tools/programs/pebble" -aged.vdirsyncer "$PWD/.tools/calendars/bin/vdirsyncer" "$@"

@@ -2,7 +2,7 @@
 # Runs clusters of the built binary in several towns (network namespaces), and breaks them. Needs root and /dev/net/tun;
 # without, the tests are skipped.
 #
-#   scripts/cluster-test.sh               the form of a few minutes, part of make test
+#   scripts/cluster-test.sh               the form of a few minutes, part of make test-system
 #   scripts/cluster-test.sh --full        every number as large as promised
 #   scripts/cluster-test.sh --soak 30m    try the linearizability for as long as asked
 #   scripts/cluster-test.sh --geo         measure latency and throughput between towns
@@ -42,7 +42,7 @@ esac
 
 scripts/test-deps "$deps"
 mkdir -p .tools/bin
-go build -o .tools/bin/grange ./cmd/grange
+with_fast_compiler go build -o .tools/bin/grange ./cmd/grange
 
 # What a run writes lives in one directory, so that nothing is left behind however the run ends.
 work=$(mktemp -d "${TMPDIR:-/tmp}/grange-cluster.XXXXXX")

@@ -16,7 +16,7 @@ if [ ! -x .tools/minio/bin/minio ] && command -v micromamba >/dev/null; then
 	micromamba create -y -q -p "$PWD/.tools/minio" -c conda-forge minio-server >/dev/null || say "micromamba failed" >&2
 fi
 mkdir -p .tools/bin
-go build -o .tools/bin/grange ./cmd/grange
+with_fast_compiler go build -o .tools/bin/grange ./cmd/grange
 go test -c -tags accept,compare -o .tools/bin/compare.test ./test/accept
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/grange-compare.XXXXXX")

@@ -8,7 +8,7 @@ cd "$(dirname "$0")/.."
 . scripts/lib.sh
 
 mkdir -p .tools/bin
-go build -o .tools/bin/grange ./cmd/grange
+with_fast_compiler go build -o .tools/bin/grange ./cmd/grange
 
 # What a run writes lives in one directory, in memory where there is such a place, so that nothing is left behind
 # however the run ends.

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Moves an association from real slapd, Dovecot, Radicale and Garage into the built program, and out again. Needs root.
 #
-#   scripts/migration-test.sh                   a dozen people, part of make test
+#   scripts/migration-test.sh                   a dozen people, part of make test-system
 #   scripts/migration-test.sh -migration.full   300 people
 #
 # Further arguments go to go test, for example: scripts/migration-test.sh -run Garage -v
@@ -9,11 +9,7 @@ set -eu
 cd "$(dirname "$0")/.."
 . scripts/lib.sh
 
-skip() {
-	say "skipping the migration tests: $1"
-	echo "grange/test/migration: $1" >>"${TEST_SKIPS:-/dev/null}"
-	exit 0
-}
+skip() { skip_suite grange/test/migration "$1"; }
 
 # go test runs its program through this script, inside the namespaces. The servers have their paths compiled in, so
 # their files are laid over /usr there.
@@ -29,13 +25,13 @@ fi
 if [ ! -f .tools/old-servers/complete ] || [ ! -x .tools/garage/bin/garage ]; then scripts/test-deps; fi
 [ -x .tools/garage/bin/garage ] || skip "Garage comes from conda-forge, which needs micromamba"
 mkdir -p .tools/bin
-go build -o .tools/bin/grange ./cmd/grange
+with_fast_compiler go build -o .tools/bin/grange ./cmd/grange
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/grange-migration.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 chmod 755 "$work" # Dovecot gives up root
 export TMPDIR="$work"
-go_test -tags migration -vet=off -count=1 -parallel 4 -timeout 60m \
-	-exec "unshare --net --mount --pid --fork --kill-child --mount-proc $PWD/scripts/migration-test.sh --inside" \
+go_test -tags migration -count=1 -parallel 4 -timeout 60m \
+	-exec "$plain_gc unshare --net --mount --pid --fork --kill-child --mount-proc $PWD/scripts/migration-test.sh --inside" \
 	./test/migration -migration.grange "$PWD/.tools/bin/grange" -migration.garage "$PWD/.tools/garage/bin/garage" \
 	-migration.servers "$PWD/.tools/old-servers" "$@"

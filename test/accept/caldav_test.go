@@ -113,7 +113,7 @@ func TestFilesOfRealProgramsComeBackAsWritten(t *testing.T) {
 
 func TestThunderbirdFindsReadsAndWritesCalendarsAndContacts(t *testing.T) {
 	if !*full {
-		t.Skip("only in the full form")
+		t.Skip("make test-long: slow, or needs a large program")
 	}
 	withCalendars(t, func(p *postbox, url string) {
 		t.Log(p.run("../../.tools/mail-clients/bin/python", "-B", "py/thunderbird_dav.py", url, adaPassword, t.TempDir()))
@@ -122,7 +122,7 @@ func TestThunderbirdFindsReadsAndWritesCalendarsAndContacts(t *testing.T) {
 
 func TestCalendarsAreAsFastAsPromised(t *testing.T) {
 	if !*full {
-		t.Skip("only in the full form")
+		t.Skip("make test-long: slow, or needs a large program")
 	}
 	withCalendars(t, func(p *postbox, url string) {
 		p.calendarScript("caldav_speed.py", url, fmt.Sprint(p.proc.cmd.Process.Pid))

@@ -97,7 +97,7 @@ func TestDavfs2MountsABucket(t *testing.T) {
 
 func TestGNOMEWorksInABucket(t *testing.T) {
 	if !*full {
-		t.Skip("only in the full form")
+		t.Skip("make test-long: slow, or needs a large program")
 	}
 	withoutNetwork(t, func() {
 		d, want := startDrive(t), t.TempDir()
@@ -182,7 +182,7 @@ func TestSiteIsPublishedByOpenSSH(t *testing.T) {
 // These are the tests that rclone's authors run against the servers that it supports.
 func TestSuitesOfRclonePass(t *testing.T) {
 	if !*full {
-		t.Skip("only in the full form")
+		t.Skip("make test-long: slow, or needs a large program")
 	}
 	withoutNetwork(t, func() {
 		d, dir := startDrive(t), t.TempDir()

@@ -47,9 +47,8 @@ func TestMain(m *testing.M) {
 }
 
 func runAll(m *testing.M) int {
-	if err := leaveOutOtherForms(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
+	if order := os.Getenv(crowdEnv); order != "" {
+		return runCrowd(strings.Split(order, ","))
 	}
 	dir, err := os.MkdirTemp("", "accept")
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 // measureMail runs one of the measurements of docs/reference/benchmarks.md.
 func measureMail(t *testing.T, measure func(*postbox)) {
 	if !*full {
-		t.Skip("only in the full form")
+		t.Skip("make test-long: slow, or needs a large program")
 	}
 	withoutNetwork(t, func() {
 		measure(startPostbox(t, "--submission-listen", freeAddress(t), "--lmtp-listen", freeAddress(t),

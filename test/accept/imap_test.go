@@ -192,7 +192,7 @@ func TestImaplibAnnotatesReplacesAndSeesTheIDsOfJMAP(t *testing.T) {
 
 func TestThunderbirdReadsFlagsMovesAndIsToldOfNewMail(t *testing.T) {
 	if !*full {
-		t.Skip("only in the full form")
+		t.Skip("make test-long: slow, or needs a large program")
 	}
 	withoutNetwork(t, func() {
 		p := startPostbox(t).withLetters()

@@ -297,7 +297,7 @@ func TestRspamdJudgesAsAMilter(t *testing.T) {
 // reply to spam.
 func testRspamd(t *testing.T, flag, worker, clean, refusal string) {
 	if !*full {
-		t.Skip("only in the full form")
+		t.Skip("make test-long: slow, or needs a large program")
 	}
 	t.Parallel()
 	withoutNetwork(t, func() {

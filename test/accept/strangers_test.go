@@ -136,15 +136,14 @@ const crowdEnv = "ACCEPT_STRANGERS"
 // allCame is what such a process says when everybody was there once.
 const allCame = "all came"
 
-// TestStrangersOfAnotherProcess is not a test but a crowd of strangers, each with an address of its own and one
-// connection at a time. Who is turned away comes back after some seconds.
-func TestStrangersOfAnotherProcess(t *testing.T) {
-	order := strings.Split(os.Getenv(crowdEnv), ",")
-	if len(order) < 5 {
-		t.Skip("is started by others")
-	}
+// runCrowd is the main function of such a process: unauthenticated clients, each with an address of its own and one
+// connection at a time. A client that is refused comes back after some seconds. It returns only for a bad order.
+func runCrowd(order []string) (exitCode int) {
 	count, err := strconv.Atoi(order[3])
-	must(t, err)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
 	var all sync.WaitGroup
 	all.Add(count)
 	for i := range count {
@@ -181,9 +180,7 @@ func (c crowd) disperse() {
 func (s *server) attackBy(count int, names ...string) crowd {
 	s.t.Helper()
 	order := append([]string{s.s3, s.admin, s.rpc(), strconv.Itoa(count)}, names...)
-	cmd := exec.CommandContext(context.WithoutCancel(s.t.Context()), "nice", "-n", "19", os.Args[0], "-test.run",
-		"^TestStrangersOfAnotherProcess$",
-		"-accept.grange", grangeBinary, "-test.timeout", "0")
+	cmd := exec.CommandContext(context.WithoutCancel(s.t.Context()), "nice", "-n", "19", os.Args[0])
 	cmd.Env = append(os.Environ(), crowdEnv+"="+strings.Join(order, ","))
 	out, err := cmd.StdoutPipe()
 	must(s.t, err)

@@ -72,7 +72,7 @@ func TestNothingChangesHandsByAccident(t *testing.T) {
 		skipPart(t, "samples that need a network", "make test-system: "+strings.Join(isolatedKinds, ", "))
 	}
 	if *earlier == "" {
-		skipPart(t, "past of the earlier release", "make test-system: needs a clone with the whole history")
+		skipPart(t, "past of the earlier release", "make test-system: builds that release")
 	}
 	a := New(t, Programs{Current: *current, Earlier: cmp.Or(*earlier, *current), Pebble: *pebble}, *seed)
 	a.CheckSamples()

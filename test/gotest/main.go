@@ -1,8 +1,14 @@
 // Command gotest runs "go test" with the given arguments and prints a short report: a line for each package, the output
-// of tests that fail, the time of slow tests, and each skipped test with its reason. With -v it prints all output.
+// of tests that fail, the time of slow tests, and what is running when there has been no news for a while. With -v it
+// prints all output.
 //
-// Skipped tests are also appended to the file that TEST_SKIPS names, for the summary of scripts/test. With -short,
-// skips are expected and not reported.
+// If TEST_RECORD names a directory, it appends to three files there, for the summary of scripts/test:
+//
+//	skips      "PACKAGE TEST: REASON" for each skipped test; with -short, skips are expected and not recorded
+//	failures   the name and the last messages of each failed test
+//	passed     the name of each top-level test that passed
+//
+// With TEST_RESUME set, the tests in "passed" do not run again.
 package main
 
 import (
@@ -12,8 +18,11 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"strings"
+	"time"
 )
+
+// progressInterval is the longest time without output.
+const progressInterval = 30 * time.Second
 
 func main() {
 	if err := run(os.Args[1:]); err != nil {
@@ -23,7 +32,16 @@ func main() {
 }
 
 func run(args []string) error {
-	cmd := exec.CommandContext(context.Background(), "go", append([]string{"test", "-json"}, args...)...)
+	record := runRecord{dir: os.Getenv("TEST_RECORD")}
+	command := []string{"test", "-json"}
+	if os.Getenv("TEST_RESUME") != "" {
+		flags, err := record.resumeFlags()
+		if err != nil {
+			return err
+		}
+		command = append(command, flags...)
+	}
+	cmd := exec.CommandContext(context.Background(), "go", append(command, args...)...)
 	cmd.Stderr = os.Stderr
 	events, err := cmd.StdoutPipe()
 	if err != nil {
@@ -32,29 +50,8 @@ func run(args []string) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	r := &testReport{out: os.Stdout, verbose: slices.Contains(args, "-v")}
-	err = errors.Join(r.read(events), cmd.Wait())
-	if slices.Contains(args, "-short") {
-		return err
+	report := &testReport{
+		out: os.Stdout, record: record, verbose: slices.Contains(args, "-v"), expectSkips: slices.Contains(args, "-short"),
 	}
-	return errors.Join(err, recordSkips(r.skips))
-}
-
-func recordSkips(skips []string) error {
-	if len(skips) == 0 {
-		return nil
-	}
-	for _, skip := range skips {
-		fmt.Println("skip", skip)
-	}
-	path := os.Getenv("TEST_SKIPS")
-	if path == "" {
-		return nil
-	}
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return fmt.Errorf("record skipped tests: %w", err)
-	}
-	_, err = fmt.Fprintln(file, strings.Join(skips, "\n"))
-	return errors.Join(err, file.Close())
+	return errors.Join(report.read(events), cmd.Wait())
 }

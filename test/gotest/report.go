@@ -2,16 +2,22 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"time"
 )
 
-// slowSeconds is the duration from which a test that passes is listed.
-const slowSeconds = 30
+const (
+	slowSeconds     = 30  // the duration from which a test that passes is listed
+	maxFailureLines = 12  // of one test, in the summary
+	maxLineRunes    = 300 // of one such line
+	maxRunningNames = 3   // in a progress line
+)
 
 // testEvent is a line of "go test -json"; see "go doc test2json".
 type testEvent struct {
@@ -21,46 +27,110 @@ type testEvent struct {
 
 // testReport turns events into text.
 type testReport struct {
-	out     io.Writer
-	verbose bool
-	skips   []string               // "PACKAGE TEST: REASON"
+	out         io.Writer
+	record      runRecord
+	verbose     bool
+	expectSkips bool
+
 	pending map[string][]testEvent // by package: the output of tests that have not ended
+	running map[[2]string]bool     // package and name of the top-level tests that run
+	passed  int                    // top-level tests
+	printed bool                   // since the last tick of progress
 }
 
+// read reports events until they end.
 func (r *testReport) read(events io.Reader) error {
 	r.pending = map[string][]testEvent{}
-	for lines := bufio.NewReader(events); ; {
-		line, err := lines.ReadBytes('\n')
-		var e testEvent
-		if json.Unmarshal(line, &e) == nil {
-			r.add(e)
-		} else {
-			fmt.Fprintf(r.out, "%s", line)
+	r.running = map[[2]string]bool{}
+	lines := make(chan []byte)
+	var readErr, recordErr error
+	go func() {
+		defer close(lines)
+		for reader := bufio.NewReader(events); readErr == nil; {
+			var line []byte
+			line, readErr = reader.ReadBytes('\n')
+			lines <- line
 		}
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return fmt.Errorf("read events: %w", err)
+	}()
+	began := time.Now()
+	ticks := time.NewTicker(progressInterval)
+	defer ticks.Stop()
+	for {
+		select {
+		case <-ticks.C:
+			r.showProgress(time.Since(began))
+		case line, ok := <-lines:
+			if ok {
+				recordErr = cmp.Or(recordErr, r.add(line))
+				continue
+			}
+			if !errors.Is(readErr, io.EOF) {
+				return fmt.Errorf("read events: %w", readErr)
+			}
+			return recordErr
 		}
 	}
 }
 
-func (r *testReport) add(e testEvent) {
+func (r *testReport) print(text string) {
+	r.printed = r.printed || text != ""
+	fmt.Fprint(r.out, text)
+}
+
+func (r *testReport) showProgress(elapsed time.Duration) {
+	if r.printed {
+		r.printed = false
+		return
+	}
+	var names []string
+	for test := range r.running {
+		names = append(names, test[1])
+	}
+	slices.Sort(names)
+	if len(names) > maxRunningNames {
+		names = append(names[:maxRunningNames], fmt.Sprintf("%d more", len(names)-maxRunningNames))
+	}
+	doing := "compiling"
+	if len(names) > 0 {
+		doing = "running " + strings.Join(names, ", ")
+	}
+	fmt.Fprintf(r.out, "…\t%v: %d tests passed; %s\n", elapsed.Round(time.Second), r.passed, doing)
+}
+
+func (r *testReport) add(line []byte) error {
+	var e testEvent
+	if json.Unmarshal(line, &e) != nil {
+		e = testEvent{Action: "build-output", Output: string(line)}
+	}
+	test := [2]string{e.Package, e.Test}
 	switch e.Action {
 	case "build-output":
-		fmt.Fprint(r.out, e.Output)
+		r.print(e.Output)
+	case "run", "cont":
+		if e.isTopLevel() {
+			r.running[test] = true
+		}
+	case "pause":
+		delete(r.running, test)
 	case "output":
 		if r.verbose {
-			fmt.Fprint(r.out, e.Output)
+			r.print(e.Output)
 		}
 		if !strings.HasPrefix(e.Output, "=== ") {
 			r.pending[e.Package] = append(r.pending[e.Package], e)
 		}
 	case "pass", "fail", "skip":
-		r.end(e, r.takeOutput(e))
+		delete(r.running, test)
+		lines := r.takeOutput(e)
+		if !r.verbose {
+			r.print(describeEnd(e, lines))
+		}
+		return r.recordEnd(e, lines)
 	}
+	return nil
 }
+
+func (e testEvent) isTopLevel() bool { return e.Test != "" && !strings.Contains(e.Test, "/") }
 
 // takeOutput removes and returns the output of the test that e ends. The end of a package takes all that is left, which
 // after a timeout or a crash includes the tests that never ended.
@@ -75,23 +145,46 @@ func (r *testReport) takeOutput(e testEvent) (lines []string) {
 	return lines
 }
 
-func (r *testReport) end(e testEvent, lines []string) {
+func describeEnd(e testEvent, lines []string) string {
 	switch {
-	case e.Action == "skip" && e.Test != "":
-		reason := ""
-		for _, line := range lines {
-			line = strings.TrimSpace(line)
-			if !strings.HasPrefix(line, "--- SKIP") {
-				reason = line
-			}
-		}
-		r.skips = append(r.skips, fmt.Sprintf("%s %s: %s", e.Package, e.Test, reason))
-	case r.verbose:
 	case e.Action == "fail":
-		fmt.Fprint(r.out, strings.Join(lines, ""))
+		return strings.Join(lines, "")
 	case e.Action == "pass" && e.Test == "" && len(lines) > 0:
-		fmt.Fprint(r.out, lines[len(lines)-1])
-	case e.Action == "pass" && e.Elapsed >= slowSeconds && !strings.Contains(e.Test, "/"):
-		fmt.Fprintf(r.out, "slow\t%s %s\t%.0fs\n", e.Package, e.Test, e.Elapsed)
+		return lines[len(lines)-1]
+	case e.Action == "pass" && e.isTopLevel() && e.Elapsed >= slowSeconds:
+		return fmt.Sprintf("slow\t%s %s\t%.0fs\n", e.Package, e.Test, e.Elapsed)
 	}
+	return ""
+}
+
+func (r *testReport) recordEnd(e testEvent, lines []string) error {
+	messages := testMessages(lines)
+	switch {
+	case e.Action == "pass" && e.isTopLevel():
+		r.passed++
+		return r.record.add("passed", e.Test)
+	case e.Action == "fail" && (e.Test != "" || len(messages) > 0):
+		messages = messages[max(0, len(messages)-maxFailureLines):]
+		return r.record.add("failures", strings.Join(append([]string{e.Package + " " + e.Test}, messages...), "\n    "))
+	case e.Action == "skip" && e.Test != "" && !r.expectSkips && len(messages) > 0:
+		_, reason, _ := strings.Cut(messages[len(messages)-1], ": ") // after the file and line
+		skip := fmt.Sprintf("%s %s: %s", e.Package, e.Test, reason)
+		if r.record.dir == "" {
+			r.print("skip\t" + skip + "\n")
+		}
+		return r.record.add("skips", skip)
+	}
+	return nil
+}
+
+// testMessages picks what a test itself said, without the framework's lines and the logs of servers.
+func testMessages(lines []string) (messages []string) {
+	for _, line := range lines {
+		line = strings.TrimSpace(line)
+		isNoise := func(prefix string) bool { return strings.HasPrefix(line, prefix) }
+		if line != "" && !slices.ContainsFunc([]string{"--- ", "FAIL", "time="}, isNoise) {
+			messages = append(messages, fmt.Sprintf("%.*s", maxLineRunes, line))
+		}
+	}
+	return messages
 }

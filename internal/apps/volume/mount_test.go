@@ -15,14 +15,15 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"grange/internal/lib/systemtest"
 )
 
 // newMountPoint returns a path that does not exist yet, with characters that the mount table escapes.
 func newMountPoint(t *testing.T) string {
 	t.Helper()
-	if _, err := os.Stat(fuseDevice); err != nil || os.Geteuid() != 0 {
-		t.Skip("needs root and FUSE")
-	}
+	_, err := os.Stat(fuseDevice)
+	systemtest.Require(t, "root and FUSE", err == nil && os.Geteuid() == 0)
 	return filepath.Join(t.TempDir(), `my pad\s`)
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"grange/internal/association"
 	"grange/internal/lib/pdf/pdftest"
+	"grange/internal/lib/systemtest"
 )
 
 func (w *world) export(year int, format Format) string {
@@ -66,9 +67,7 @@ func (w *world) hledger(journal string, args ...string) map[string]string {
 }
 
 func TestHledgerComesToTheSameFigures(t *testing.T) {
-	if _, err := exec.LookPath("hledger"); err != nil {
-		t.Skip("hledger is missing: run scripts/test-deps")
-	}
+	systemtest.RequireProgram(t, "hledger")
 	w := newWorld(t)
 	w.busyYears()
 	opening := "53122.70"

@@ -17,11 +17,6 @@ const apartMark = "GRANGE_SIM_APART"
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(1600) // a world is small, and makes much that soon is garbage
-	flag.Parse()
-	// The endless test is deselected rather than skipped: a reported skip is a test that should have run.
-	if skip := flag.Lookup("test.skip").Value; !*endlessFlag && skip.String() == "" {
-		_ = skip.Set("^TestEndlessWorlds$") // a string flag takes any value
-	}
 	os.Exit(m.Run())
 }
 

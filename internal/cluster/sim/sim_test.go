@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/cryptotest"
 	"time"
+
+	"grange/internal/lib/systemtest"
 )
 
 var (
@@ -163,6 +165,9 @@ func TestWorldsSurviveStorms(t *testing.T) {
 				break
 			}
 			t.Run(fmt.Sprintf("%s/%d", kind.name, process+1), func(t *testing.T) {
+				if process > 0 {
+					systemtest.Require(t, "time for further seeds", true)
+				}
 				if apart(t) {
 					surviveStorms(t, kind, process)
 				}
@@ -202,7 +207,7 @@ func surviveStorms(t *testing.T, kind world, process uint64) {
 // TestEndlessWorlds runs worlds until one fails, and tells each minute how far it is.
 func TestEndlessWorlds(t *testing.T) {
 	if !*endlessFlag {
-		t.Skip("runs with -endless only")
+		t.Skip("make sim-long: never ends")
 	}
 	var sum tally
 	seed := *fromFlag

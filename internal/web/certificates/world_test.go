@@ -28,6 +28,7 @@ import (
 	"time"
 
 	"grange/internal/lib/seal"
+	"grange/internal/lib/systemtest"
 	"grange/internal/store/storetest"
 )
 
@@ -114,9 +115,7 @@ func newWorld(t *testing.T) *world {
 	}
 	program, err := filepath.Abs("../../../.tools/programs/pebble")
 	must(t, err)
-	if _, err := os.Stat(program); err != nil {
-		t.Fatalf("%v; run scripts/test-deps", err)
-	}
+	systemtest.RequireProgram(t, program)
 	t.Parallel()
 	ip := netip.AddrFrom4([4]byte{127, 0, byte(worlds.Add(1)), 1})
 	w := &world{

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"grange/internal/lib/systemtest"
 	"grange/test/geonet/wan"
 )
 
@@ -99,9 +100,7 @@ func helperOn(t *testing.T, n *wan.Net, s *syncs, offset time.Duration) (p *proc
 // network lays out a network of one host.
 func network(t *testing.T) *wan.Net {
 	t.Helper()
-	if why := Missing(); why != "" {
-		t.Skip(why)
-	}
+	systemtest.Require(t, "root and TUN devices", Missing() == "")
 	n, err := wan.Up(wan.Config{Name: fltName(0), Hosts: 1})
 	if err != nil {
 		t.Fatal(err)
@@ -203,9 +202,7 @@ func TestProgramThatIsNotThere(t *testing.T) {
 }
 
 func TestASmallDiskIsFilledToItsEndAndDrained(t *testing.T) {
-	if why := Missing(); why != "" {
-		t.Skip(why)
-	}
+	systemtest.Require(t, "root and TUN devices", Missing() == "")
 	f, err := New(t.Context(), Config{
 		Binary: "/bin/true", Dir: t.TempDir(), Network: wan.Config{Name: fltName(1), Hosts: 1},
 		SmallDisks: map[int]int64{1: 8 << 20}, Log: t.Logf,

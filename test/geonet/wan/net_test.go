@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"grange/internal/lib/systemtest"
 )
 
 // testName is another one in each process, so that two test runs do not meet.
@@ -26,14 +28,10 @@ var testName = func() string {
 // up runs a network for a test, which needs root. stop ends it before the test does.
 func up(t *testing.T, c Config) (n *Net, stop func()) {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("laying out namespaces needs root")
-	}
-	if _, err := os.Stat("/dev/net/tun"); err != nil {
-		t.Skip("this machine has no TUN devices")
-	}
+	_, err := os.Stat("/dev/net/tun")
+	systemtest.Require(t, "root and TUN devices", err == nil && os.Geteuid() == 0)
 	c.Name = testName
-	n, err := Up(c)
+	n, err = Up(c)
 	if err != nil {
 		t.Fatal(err)
 	}

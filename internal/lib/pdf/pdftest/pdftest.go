@@ -6,14 +6,14 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"grange/internal/lib/systemtest"
 )
 
 // Text returns the words of a file, with one space between them. The test fails if Poppler finds a fault in the file.
 func Text(t testing.TB, file []byte) string {
 	t.Helper()
-	if _, err := exec.LookPath("pdftotext"); err != nil {
-		t.Skip("pdftotext is missing: run scripts/test-deps")
-	}
+	systemtest.RequireProgram(t, "pdftotext")
 	var faults bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), "pdftotext", "-layout", "-enc", "UTF-8", "-", "-")
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(file), &faults
