@@ -121,7 +121,8 @@ async function run(story) {
     context.setDefaultTimeout(60_000);
     context.on("weberror", (e) => complaints.push(String(e.error())));
     context.on("console", (m) => {
-      const expected = /^Failed to load|^Blocked script execution in \S+\/mail\/part/; // Playwright's own, in a sandbox
+      // Playwright puts its own scripts into a message's sandboxed frame, which is blank until the message has loaded.
+      const expected = /^Failed to load|^Blocked script execution in (\S+\/mail\/part|'about:blank')/;
       if (m.type() === "error" && !expected.test(m.text())) complaints.push(m.text());
     });
     return context;
