@@ -78,7 +78,10 @@ func (n *node) startTransport(clusterID [16]byte) error {
 		IsMember: func(other id.Node) bool { return n.members.Has(other) && !n.members.State().Expelled(other) },
 	})
 	n.members.SetLinks(n.rpc)
-	n.members.Watch(func(*membership.State) { t.PeersChanged() })
+	n.members.Watch(func(*membership.State) {
+		t.CloseUnwelcome() // "node block" answers only after this
+		t.PeersChanged()
+	})
 	n.run("connections to other nodes", func(context.Context) error { return t.Run(n.linked, n.rpc.Receiver(n.groups)) })
 	n.run("ways round lines that are down", n.rpc.Run)
 	return nil

@@ -107,6 +107,10 @@ func (c *Service) Block(ctx context.Context, name string) (admin.Blocked, error)
 	if err := membership.Expel(ctx, c.o.Catalog, n.ID, n.Name); err != nil {
 		return admin.Blocked{}, err
 	}
+	// Without a read barrier, for which there may be no majority now.
+	if err := c.o.Members.Refresh(); err != nil {
+		return admin.Blocked{}, err
+	}
 	out.Untold = c.untold(ctx, c.o.Members.State(), n.ID)
 	if out.Recover {
 		return out, nil

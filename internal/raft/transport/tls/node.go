@@ -117,9 +117,7 @@ func (n *Node) Run(ctx context.Context, r transport.Receiver) error {
 // follow keeps to who is a member, until ctx or the listener ends.
 func (n *Node) follow(ctx context.Context, accepted <-chan error) error {
 	for {
-		n.inbound.closeIf(func(who id.Node) bool {
-			return n.opt.Peers.Lookup(who).Standing != Member || n.inbound.speaksBelow(who, n.lowest())
-		})
+		n.CloseUnwelcome()
 		n.reconcile()
 		n.startPeers(ctx)
 		select {
@@ -154,6 +152,13 @@ func (n *Node) PeersChanged() {
 	case n.changed <- struct{}{}:
 	default:
 	}
+}
+
+// CloseUnwelcome closes the inbound connections that PeersChanged would, before it returns. It calls Peers.Lookup.
+func (n *Node) CloseUnwelcome() {
+	n.inbound.closeIf(func(who id.Node) bool {
+		return n.opt.Peers.Lookup(who).Standing != Member || n.inbound.speaksBelow(who, n.lowest())
+	})
 }
 
 // reconcile makes the list of peers what Peers says.
