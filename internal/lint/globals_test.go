@@ -83,7 +83,6 @@ func swappedGlobals(file *ast.File, globals map[string]bool) (swaps []string) {
 			continue
 		}
 		isOutside := func(name *ast.Ident) bool {
-			//nolint:staticcheck // the parser's own resolution tells locals apart without type checking
 			return name.Obj == nil || name.Obj.Pos() < function.Pos() || name.Obj.Pos() > function.End()
 		}
 		for node := range ast.Preorder(function) {

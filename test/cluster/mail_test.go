@@ -231,7 +231,7 @@ func persist(t *testing.T, try func() error) {
 	t.Helper()
 	err := try()
 	for began := time.Now(); err != nil && time.Since(began) < 3*time.Minute; err = try() {
-		fleet.Backoff(t.Context(), began)
+		time.Sleep(fleet.PollDelay(began))
 	}
 	must(t, err)
 }

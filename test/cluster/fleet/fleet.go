@@ -146,8 +146,8 @@ func (f *Fleet) Form(ctx context.Context) error {
 	return nil
 }
 
-// pollDelay grows with the time that a wait has lasted: an attempt often starts a process, which takes 50 ms of CPU.
-func pollDelay(began time.Time) time.Duration {
+// PollDelay grows with the time that a wait has lasted: an attempt often starts a process, which takes 50 ms of CPU.
+func PollDelay(began time.Time) time.Duration {
 	return min(max(time.Since(began)/4, 100*time.Millisecond), time.Second)
 }
 
@@ -155,7 +155,7 @@ func pollDelay(began time.Time) time.Duration {
 func Backoff(ctx context.Context, began time.Time) {
 	select {
 	case <-ctx.Done():
-	case <-time.After(pollDelay(began)):
+	case <-time.After(PollDelay(began)):
 	}
 }
 
