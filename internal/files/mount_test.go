@@ -42,6 +42,9 @@ func (w *world) syncMounts(p *people.Person) map[string]id.Bucket {
 }
 
 func TestNoEventGivesAPathToAnotherFolder(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test runs it")
+	}
 	w, ctx, random := newWorld(t), t.Context(), rand.New(rand.NewPCG(1, 0))
 	bob := w.person("bob")
 	groups := []*people.Group{w.group("choir"), w.group("board")}
