@@ -33,6 +33,6 @@ $isolate true 2>/dev/null || skip_suite grange/test/aged "this user cannot make 
 if [ ! -x .tools/programs/pebble ] || [ ! -x .tools/calendars/bin/vdirsyncer ]; then scripts/test-deps; fi
 earlier=$(scripts/previous-release 4d254afd)
 
-go_test -tags aged -count=1 -parallel 4 -timeout 120m -exec "$plain_gc $isolate $PWD/scripts/aged-test.sh --inside" \
+go_test -tags aged -count=1 -parallel 4 -timeout 120m -exec "$isolate $PWD/scripts/aged-test.sh --inside" \
 	./test/aged -aged.grange "$PWD/.tools/bin/grange" -aged.earlier "$earlier" \
 	-aged.pebble "$PWD/.tools/programs/pebble" -aged.vdirsyncer "$PWD/.tools/calendars/bin/vdirsyncer" "$@"

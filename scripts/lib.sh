@@ -85,9 +85,8 @@ skip_suite() {
 }
 
 # go_test is "go test" with a short report and a record of the results; see test/gotest. Some tests measure memory, so
-# they run without the compiler's settings. The arguments may have an -exec of their own, which then starts $plain_gc.
-plain_gc="env -u GOGC -u GOMEMLIMIT"
+# only the compiler and the linker get the settings of with_fast_compiler.
 go_test() {
 	CGO_ENABLED=0 GOFLAGS="$build_flags -buildvcs=false" go build -o .tools/bin/gotest ./test/gotest
-	with_fast_compiler .tools/bin/gotest -vet=off -exec "$plain_gc" "$@"
+	.tools/bin/gotest -vet=off -toolexec "env GOGC=400 GOMEMLIMIT=1500MiB" "$@"
 }

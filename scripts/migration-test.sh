@@ -32,6 +32,6 @@ trap 'rm -rf "$work"' EXIT
 chmod 755 "$work" # Dovecot gives up root
 export TMPDIR="$work"
 go_test -tags migration -count=1 -parallel 4 -timeout 60m \
-	-exec "$plain_gc unshare --net --mount --pid --fork --kill-child --mount-proc $PWD/scripts/migration-test.sh --inside" \
+	-exec "unshare --net --mount --pid --fork --kill-child --mount-proc $PWD/scripts/migration-test.sh --inside" \
 	./test/migration -migration.grange "$PWD/.tools/bin/grange" -migration.garage "$PWD/.tools/garage/bin/garage" \
 	-migration.servers "$PWD/.tools/old-servers" "$@"
