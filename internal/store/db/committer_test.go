@@ -49,9 +49,10 @@ type outcome struct {
 // runAsGroup queues transactions behind one that blocks, and then lets them run.
 func runAsGroup(ctxs []context.Context, p db.Partition, fs ...func(*db.Txn) error) []outcome {
 	c := &db.Committer{RootKey: "root"}
-	release := make(chan struct{})
+	started, release := make(chan struct{}), make(chan struct{})
+	start := sync.OnceFunc(func() { close(started) })
 	outcomes := make([]outcome, len(fs)+1)
-	fs = append([]func(*db.Txn) error{func(*db.Txn) error { <-release; return nil }}, fs...)
+	fs = append([]func(*db.Txn) error{func(*db.Txn) error { start(); <-release; return nil }}, fs...)
 	var wg sync.WaitGroup
 	for i, f := range fs {
 		wg.Go(func() {
@@ -60,6 +61,7 @@ func runAsGroup(ctxs []context.Context, p db.Partition, fs ...func(*db.Txn) erro
 				return f(tx)
 			})
 		})
+		<-started // until then, the next transaction could join the group of the blocking one
 		for c.Waiting() <= i {
 			runtime.Gosched()
 		}
