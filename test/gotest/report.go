@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ const (
 	slowSeconds     = 30  // the duration from which a test that passes is listed
 	maxFailureLines = 12  // of one test, in the summary
 	maxLineRunes    = 300 // of one such line
+	maxMessageLines = 3   // of one message of the test, in the summary
 	maxRunningNames = 3   // in a progress line
 )
 
@@ -164,8 +166,8 @@ func (r *testReport) recordEnd(e testEvent, lines []string) error {
 		r.passed++
 		return r.record.add("passed", e.Test)
 	case e.Action == "fail" && (e.Test != "" || len(messages) > 0):
-		messages = messages[max(0, len(messages)-maxFailureLines):]
-		return r.record.add("failures", strings.Join(append([]string{e.Package + " " + e.Test}, messages...), "\n    "))
+		entry := append([]string{e.Package + " " + e.Test}, summaryLines(messages)...)
+		return r.record.add("failures", strings.Join(entry, "\n    "))
 	case e.Action == "skip" && e.Test != "" && !r.expectSkips && len(messages) > 0:
 		_, reason, _ := strings.Cut(messages[len(messages)-1], ": ") // after the file and line
 		skip := fmt.Sprintf("%s %s: %s", e.Package, e.Test, reason)
@@ -187,4 +189,23 @@ func testMessages(lines []string) (messages []string) {
 		}
 	}
 	return messages
+}
+
+// messageStart matches the first line of what t.Log or t.Error prints.
+var messageStart = regexp.MustCompile(`^\w+\.go:\d+: `)
+
+// summaryLines returns the beginnings of a test's last messages. A long one, such as the text of a page, would
+// otherwise push the cause out of the summary.
+func summaryLines(messages []string) (kept []string) {
+	linesOfMessage := 0
+	for _, line := range messages {
+		if messageStart.MatchString(line) || strings.HasPrefix(line, "panic: ") {
+			linesOfMessage = 0
+		}
+		linesOfMessage++
+		if linesOfMessage <= maxMessageLines {
+			kept = append(kept, line)
+		}
+	}
+	return kept[max(0, len(kept)-maxFailureLines):]
 }

@@ -81,3 +81,12 @@ func TestSilenceIsBrokenByWhatIsRunning(t *testing.T) {
 		}
 	})
 }
+
+func TestSummaryKeepsTheCauseOfALongMessage(t *testing.T) {
+	page := slices.Repeat([]string{"text"}, 2*maxFailureLines)
+	got := summaryLines(slices.Concat([]string{"a_test.go:1: no button"}, page, []string{"panic: nil map"}, page))
+	want := []string{"a_test.go:1: no button", "text", "text", "panic: nil map", "text", "text"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
