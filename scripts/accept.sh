@@ -28,11 +28,8 @@ mkdir -p .tools/bin
 with_fast_compiler go build -o .tools/bin/grange ./cmd/grange
 if [ $full = true ]; then scripts/test-programs --full; else scripts/test-programs; fi
 
-# A run's servers and files live in one directory, so that nothing is left behind however the run ends.
-work=$(mktemp -d "${TMPDIR:-/tmp}/grange-accept.XXXXXX")
-trap 'rm -rf "$work"' EXIT
+use_work_dir accept
 # The tools of OpenLDAP meet the server in its own package, with people who are in memory only.
-export TMPDIR="$work"
 go_test -tags accept -count=1 ./internal/identity/ldap
 go_test -tags accept -count=1 -parallel 8 -timeout "$timeout" ./test/accept \
 	-accept.grange "$PWD/.tools/bin/grange" -accept.full="$full" "$@"

@@ -20,6 +20,7 @@ if [ "${1:-}" = --inside ]; then
 fi
 
 with_fast_compiler go build -o .tools/bin/grange ./cmd/grange
+use_work_dir aged
 
 if [ "${1:-}" = --loopback ]; then
 	shift

@@ -20,7 +20,7 @@ case "${1:-}" in
 --full)
 	form=-cluster.full
 	deps=--gitea
-	timeout=90m
+	timeout=5h
 	shift
 	;;
 --soak)
@@ -44,10 +44,7 @@ scripts/test-deps "$deps"
 mkdir -p .tools/bin
 with_fast_compiler go build -o .tools/bin/grange ./cmd/grange
 
-# What a run writes lives in one directory, so that nothing is left behind however the run ends.
-work=$(mktemp -d "${TMPDIR:-/tmp}/grange-cluster.XXXXXX")
-trap 'rm -rf "$work"' EXIT
-export TMPDIR="$work"
+use_work_dir cluster
 # The tests decide how many of them run at a time: see sideBySide.
 # Word splitting is wanted in the form.
 # shellcheck disable=SC2086

@@ -10,12 +10,8 @@ cd "$(dirname "$0")/.."
 mkdir -p .tools/bin
 with_fast_compiler go build -o .tools/bin/grange ./cmd/grange
 
-# What a run writes lives in one directory, in memory where there is such a place, so that nothing is left behind
-# however the run ends.
-parent=${TMPDIR:-/tmp}
-[ ! -w /dev/shm ] || parent=/dev/shm
-work=$(mktemp -d "$parent/grange-conform.XXXXXX")
-trap 'rm -rf "$work"' EXIT
-export TMPDIR="$work"
+memory=""
+[ ! -w /dev/shm ] || memory=/dev/shm
+use_work_dir conform "$memory"
 go_test -tags conform -count=1 -parallel 16 -timeout 10m ./test/conform \
 	-conform.grange "$PWD/.tools/bin/grange" "$@"

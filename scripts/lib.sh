@@ -77,6 +77,14 @@ with_fast_compiler() (
 	"$@"
 )
 
+# use_work_dir NAME [PARENT] makes the directory $work, points TMPDIR at it, and removes it however the script ends.
+use_work_dir() {
+	work=$(mktemp -d "${2:-${TMPDIR:-/tmp}}/grange-$1.XXXXXX")
+	export TMPDIR="$work"
+	trap 'rm -rf "$work"' EXIT
+	trap 'exit 130' HUP INT TERM # dash runs no EXIT trap when a signal kills it
+}
+
 # skip_suite PACKAGE REASON ends a script whose tests this machine cannot run, and tells the summary of scripts/test.
 skip_suite() {
 	say "skipping $1: $2"

@@ -27,10 +27,8 @@ if [ ! -f .tools/old-servers/complete ] || [ ! -x .tools/garage/bin/garage ]; th
 mkdir -p .tools/bin
 with_fast_compiler go build -o .tools/bin/grange ./cmd/grange
 
-work=$(mktemp -d "${TMPDIR:-/tmp}/grange-migration.XXXXXX")
-trap 'rm -rf "$work"' EXIT
+use_work_dir migration
 chmod 755 "$work" # Dovecot gives up root
-export TMPDIR="$work"
 go_test -tags migration -count=1 -parallel 4 -timeout 60m \
 	-exec "unshare --net --mount --pid --fork --kill-child --mount-proc $PWD/scripts/migration-test.sh --inside" \
 	./test/migration -migration.grange "$PWD/.tools/bin/grange" -migration.garage "$PWD/.tools/garage/bin/garage" \
