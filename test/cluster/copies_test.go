@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"grange/internal/admin"
 	"grange/test/cluster/fleet"
 	"grange/test/cluster/s3"
 	"grange/test/geonet/wan"
@@ -186,12 +187,34 @@ func (s *story) blockBytes() (live, garbage int64) {
 // that are less than a quarter garbage.
 func (s *story) oneCopyFreed() func(kept int64) bool {
 	liveBefore, _ := s.blockBytes()
+	clientsBefore := s.clientBytes()
+	last := ""
 	return func(kept int64) bool {
 		live, garbage := s.blockBytes()
-		deleted := live <= liveBefore-filmsMade*filmBytes*2/3 // clients write meanwhile
+		written := 3 * (s.clientBytes() - clientsBefore) // in all homes
+		deleted := live-written <= liveBefore-filmsMade*filmBytes*2/3
 		compacted := garbage <= live/3+2*segmentBytes && kept <= live+garbage+3*(segmentBytes+indexBytes)
+		state := fmt.Sprintf("MiB: %d live (%d before, %d new), %d garbage", live>>20, liveBefore>>20, written>>20,
+			garbage>>20)
+		if state != last {
+			s.t.Log(state)
+			last = state
+		}
 		return deleted && compacted
 	}
+}
+
+// clientBytes is the size of the buckets that the clients write to.
+func (s *story) clientBytes() (total int64) {
+	s.t.Helper()
+	for _, name := range clientBuckets {
+		out, err := s.f.Node(s.up[0]).Grange(s.t.Context(), "bucket", "show", name, "--json")
+		must(s.t, err)
+		var b admin.Bucket
+		must(s.t, json.Unmarshal([]byte(out), &b))
+		total += b.Bytes + b.UploadBytes
+	}
+	return total
 }
 
 // keptUntil is how many bytes the files of all homes with content take on their disks, as soon as that is as it

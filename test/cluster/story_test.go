@@ -45,11 +45,14 @@ func disks(nodes int, size int64) map[int]int64 {
 	return all
 }
 
+// clientBuckets are the buckets that a story's clients use.
+var clientBuckets = []string{"one", "two", "three", "four"}
+
 func begin(t *testing.T, c fleet.Config) *story {
 	s := &story{t: t, f: prepare(t, c), members: []int{1}, clients: map[int]func(){}, mended: func() {}}
 	s.load = traffic.New(traffic.Options{
 		AccessKey: fleet.AccessKey, SecretKey: fleet.SecretKey, Region: fleet.Region, Seed: *seedFlag,
-		Nodes: []traffic.Node{s.client(1)}, Buckets: []string{"one", "two", "three", "four"},
+		Nodes: []traffic.Node{s.client(1)}, Buckets: clientBuckets,
 		Clients: 1, Round: 20 * time.Second, Rest: pick(100*time.Millisecond, 50*time.Millisecond),
 	})
 	// Nodes of the next test have the same addresses, buckets and keys: whoever stays writes into its history.
