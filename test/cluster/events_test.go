@@ -86,6 +86,13 @@ func (l *listener) of(key string) (etags []string) {
 	return etags
 }
 
+// received counts the messages so far.
+func (l *listener) received() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.calls
+}
+
 // writes are what one client did to one key, in its order.
 type writes struct {
 	key  string
@@ -154,8 +161,13 @@ func TestEveryAcknowledgedWriteIsToldWhileNodesAreKilled(t *testing.T) {
 	clients.Wait()
 	must(t, err)
 
+	// The clients may write faster than one receiver is served, so the wait lasts as long as messages keep coming.
 	var wrong []string
-	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(time.Second) {
+	received := 0
+	for last := time.Now(); time.Since(last) < 2*time.Minute; time.Sleep(time.Second) {
+		if n := l.received(); n > received {
+			received, last = n, time.Now()
+		}
 		wrong = wrong[:0]
 		for _, w := range all {
 			if text := w.misses(l.of(w.key)); text != "" {
@@ -176,8 +188,8 @@ func TestEveryAcknowledgedWriteIsToldWhileNodesAreKilled(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("%d kills, %d writes acknowledged, %d unsure, %d messages", kills, acknowledged, unsure, l.calls)
+	t.Logf("%d kills, %d writes acknowledged, %d unsure, %d messages", kills, acknowledged, unsure, l.received())
 	if len(wrong) > 0 {
-		t.Errorf("two minutes after the last write:\n%s", strings.Join(wrong, "\n"))
+		t.Errorf("two minutes after the last message:\n%s", strings.Join(wrong, "\n"))
 	}
 }

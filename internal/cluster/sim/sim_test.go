@@ -193,7 +193,8 @@ func surviveStorms(t *testing.T, kind world, process uint64) {
 	if kind.config(1).Leases.On && sum.leased*4 < sum.readers {
 		t.Error("not even a quarter of the readers found a lease: the faults are too wild")
 	}
-	if kind.config(1).Nodes > 2 && (sum.snapshots < 10 || sum.resumed == 0) {
+	// The fixed seeds must include a resumed snapshot. As many other seeds may by chance have none.
+	if kind.config(1).Nodes > 2 && *fromFlag == 1 && (sum.snapshots < 10 || sum.resumed == 0) {
 		t.Error("hardly a snapshot was sent: the faults are too mild")
 	}
 	if kind.config(1).Index && min(sum.told, sum.refused) < sum.runs {
