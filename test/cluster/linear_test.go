@@ -4,9 +4,12 @@ package cluster
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"grange/internal/lib/quorum"
 	"grange/test/cluster/chaos"
 	"grange/test/cluster/fleet"
 	"grange/test/cluster/history"
@@ -78,7 +81,7 @@ func length(short time.Duration) time.Duration {
 }
 
 // One thing breaks at a time. Nothing stale is read, nothing acknowledged is lost, and no request fails but those of a
-// process that is killed.
+// process that is killed, or of a node that is cut off for long.
 func TestSingleFaultsAreInvisible(t *testing.T) {
 	sideBySide(t, heavyLoad)
 	r, spans := broken(t, length(48*time.Second), chaos.Options{
@@ -86,7 +89,7 @@ func TestSingleFaultsAreInvisible(t *testing.T) {
 		Longest: pick(4*time.Second, 15*time.Second),
 	})
 	judge(t, r, spans)
-	bad := failures(r, spans)
+	bad := slices.DeleteFunc(failures(r, spans), func(f traffic.Failure) bool { return isRefusalDuringCut(f, spans) })
 	for i, f := range bad {
 		if i < 20 {
 			t.Errorf("a request failed: %v", f)
@@ -96,6 +99,16 @@ func TestSingleFaultsAreInvisible(t *testing.T) {
 		t.Errorf("%d requests failed; the faults were\n%s", len(bad), chaos.Describe(spans))
 	}
 	t.Logf("the slowest operations:\n%s", slowest(r, spans, 8))
+}
+
+// isRefusalDuringCut reports whether a failure is the 503 of a node that has been without a majority for long enough
+// to say so.
+func isRefusalDuringCut(f traffic.Failure, spans []chaos.Span) bool {
+	const reconnect = 3 * time.Second
+	return strings.Contains(f.What, ": 503") && slices.ContainsFunc(spans, func(s chaos.Span) bool {
+		return s.Kind == chaos.Cut && s.Node == f.Node && s.For >= quorum.UnreachableFor &&
+			f.Return >= s.From+quorum.UnreachableFor && f.Call <= s.To+reconnect
+	})
 }
 
 // Faults overlap, so that at times there is no majority. Requests may fail; nothing stale is read, and nothing

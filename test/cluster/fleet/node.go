@@ -53,6 +53,8 @@ func newNode(f *Fleet, number int) (*Node, error) {
 	n.logPath = filepath.Join(n.dir, "log")
 	n.client = &http.Client{Transport: &http.Transport{
 		DialContext: n.dial, MaxIdleConnsPerHost: 64, DisableCompression: true,
+		// Below the server's limit, or a POST could go to a connection that the server is closing.
+		IdleConnTimeout: 90 * time.Second,
 	}}
 	if err := os.MkdirAll(n.dir, 0o700); err != nil {
 		return nil, fmt.Errorf("fleet: %w", err)
