@@ -16,7 +16,7 @@ until "$program" status >/dev/null 2>&1; do
 	kill -0 $server || exit 1
 	sleep 0.1
 done
-endpoint=$(sed -nE 's/.*"s3": "([^"]*)".*/\1/p' "$dir/data/runtime.json")
+endpoint=$(sed -nE 's/.*"s3": "([^"]*)".*/\1/p' "$dir/data/runtime.json" | head -n 1) # also among "services"
 
 load() {
 	"$program" bench mixed --endpoint "$endpoint" --bucket "soak-$1" --size "$2" --concurrency "$3" --objects "$4" \
