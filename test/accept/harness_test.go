@@ -10,16 +10,17 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
+
+	"grange/internal/lib/freeport"
 )
 
 var (
@@ -370,35 +371,12 @@ func (s *server) healthy() bool {
 	return resp.StatusCode == http.StatusOK
 }
 
-// ports hands out port numbers.
-var ports struct {
-	sync.Mutex
-	next int
-}
-
-// freeAddress gives an address of the loopback interface on which nobody listens. It is outside of the range that the
-// kernel gives to outgoing connections: a client that retries while the server is down would otherwise now and then get
-// the server's own port, and be connected to itself.
+// freeAddress gives an address of the loopback interface on which nobody listens.
 func freeAddress(t *testing.T) string {
 	t.Helper()
-	const low, count = 20000, 10000
-	ports.Lock()
-	defer ports.Unlock()
-	if ports.next == 0 {
-		ports.next = os.Getpid() * 97
-	}
-	for range count {
-		ports.next++
-		address := fmt.Sprintf("127.0.0.1:%d", low+ports.next%count)
-		l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", address)
-		if err != nil {
-			continue
-		}
-		l.Close()
-		return address
-	}
-	t.Fatal("no free port")
-	return ""
+	address, err := freeport.Pick(t.Context(), netip.MustParseAddr("127.0.0.1"))
+	must(t, err)
+	return address.String()
 }
 
 // tail gives the last n lines of a text, each one up to a length that can be read.

@@ -12,8 +12,8 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,6 +22,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"grange/internal/lib/freeport"
 )
 
 var grangeFlag = flag.String("conform.grange", "", "the grange binary under test; built from the source if empty")
@@ -312,25 +314,7 @@ func (n *node) grange(args ...string) (string, error) {
 	return out.String(), nil
 }
 
-// ports hands out port numbers, outside of the range that the kernel gives to outgoing connections.
-var ports struct {
-	sync.Mutex
-	next int
-}
-
 func freeAddress() (string, error) {
-	const low, count = 10000, 9000
-	ports.Lock()
-	defer ports.Unlock()
-	for range count {
-		ports.next++
-		address := fmt.Sprintf("127.0.0.1:%d", low+(os.Getpid()*97+ports.next)%count)
-		l, err := new(net.ListenConfig).Listen(context.Background(), "tcp", address)
-		if err != nil {
-			continue
-		}
-		l.Close()
-		return address, nil
-	}
-	return "", errors.New("no free port")
+	address, err := freeport.Pick(context.Background(), netip.MustParseAddr("127.0.0.1"))
+	return address.String(), err
 }

@@ -25,7 +25,7 @@ const nameserverKey = "c2VjcmV0IG9mIHRoZSBuYW1lc2VydmVy"
 func newNameserver(t *testing.T, world netip.Addr) *nameserver {
 	t.Helper()
 	n := &nameserver{world: world, texts: map[string][]string{}}
-	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", netip.AddrPortFrom(world, 0).String())
+	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", net.JoinHostPort(world.String(), freePort(t, world)))
 	must(t, err)
 	n.address = l.Addr().String()
 	p, err := new(net.ListenConfig).ListenPacket(t.Context(), "udp", n.address)

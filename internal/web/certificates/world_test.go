@@ -21,12 +21,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"grange/internal/lib/freeport"
 	"grange/internal/lib/seal"
 	"grange/internal/lib/systemtest"
 	"grange/internal/store/storetest"
@@ -100,12 +102,9 @@ func eventually(t *testing.T, what string, ok func() bool) {
 // freePort is one that nobody listens at.
 func freePort(t *testing.T, ip netip.Addr) string {
 	t.Helper()
-	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", netip.AddrPortFrom(ip, 0).String())
+	address, err := freeport.Pick(t.Context(), ip)
 	must(t, err)
-	defer l.Close()
-	_, port, err := net.SplitHostPort(l.Addr().String())
-	must(t, err)
-	return port
+	return strconv.Itoa(int(address.Port()))
 }
 
 func newWorld(t *testing.T) *world {
