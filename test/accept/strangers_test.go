@@ -4,6 +4,7 @@ package accept
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -169,6 +171,18 @@ func runCrowd(order []string) (exitCode int) {
 type crowd struct{ *process }
 
 func (c crowd) signal(s syscall.Signal) { _ = c.cmd.Process.Signal(s) }
+
+// processorTime is what the process has used so far.
+func (c crowd) processorTime(t *testing.T) time.Duration {
+	t.Helper()
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", c.cmd.Process.Pid))
+	must(t, err)
+	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:])) // from the third on
+	user, errUser := strconv.Atoi(fields[11])
+	system, errSystem := strconv.Atoi(fields[12])
+	must(t, errors.Join(errUser, errSystem))
+	return time.Duration(user+system) * 10 * time.Millisecond
+}
 
 func (c crowd) disperse() {
 	c.signal(syscall.SIGKILL)
@@ -332,7 +346,8 @@ func TestUnfinishedSignedChunksStayWithinTheMemory(t *testing.T) {
 }
 
 // Thousands of strangers of all kinds, and 16 honest clients, who lose less than a fifth of their speed. The strangers
-// are stopped and go on by turns, so that other work on this machine slows down both alike.
+// are stopped and go on by turns, so that other work on this machine slows down both alike. Real strangers bring their
+// own processors, so the share that their process takes here is not held against the server.
 func TestHonestClientsHardlyNoticeThousandsOfStrangers(t *testing.T) {
 	s := start(t)
 	count, rounds, lasts := pick(1000, 5000), pick(2, 15), 2*time.Second
@@ -341,21 +356,23 @@ func TestHonestClientsHardlyNoticeThousandsOfStrangers(t *testing.T) {
 	c := s.attackBy(count, slices.Sorted(maps.Keys(attacks))...)
 	healthy := s.checked()
 	var alone, among float64
+	usedBefore := c.processorTime(t)
 	for range rounds {
 		c.signal(syscall.SIGSTOP)
 		alone += s.work(16, lasts)
 		c.signal(syscall.SIGCONT)
 		among += s.work(16, lasts)
 	}
+	taken := (c.processorTime(t) - usedBefore).Seconds() / (lasts.Seconds() * float64(rounds*runtime.NumCPU()))
 	if slowest := healthy(); slowest > time.Second {
 		t.Errorf("a health check took %s", slowest)
 	}
 	c.disperse()
 	most := stop()
-	t.Logf("%.0f requests/s alone, %.0f among %d strangers; at most %d MiB", alone/float64(rounds), among/float64(rounds),
-		count, most>>20)
+	t.Logf("%.0f requests/s alone, %.0f among %d strangers who took %.0f %% of the processors; at most %d MiB",
+		alone/float64(rounds), among/float64(rounds), count, 100*taken, most>>20)
 	// A short run on a busy machine only shows that nobody is shut out.
-	if least := float64(pick(50, 80)) / 100; among < least*alone {
+	if least := float64(pick(50, 80)) / 100; among < least*alone*(1-taken) {
 		t.Errorf("honest clients lost more than %.0f %%", 100-100*least)
 	}
 	if most > 384<<20 {

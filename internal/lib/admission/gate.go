@@ -40,6 +40,9 @@ type Options struct {
 	Patience time.Duration
 	// HeaderBytesMax is the longest header that the server takes.
 	HeaderBytesMax int
+	// ClientSpeaksFirst says that clients wait for no greeting. A silent one's time in the listen queue then counts as
+	// its grace: otherwise thousands of them would keep the clients behind them in that queue for seconds.
+	ClientSpeaksFirst bool
 }
 
 // heaviest is what a connection takes at most.
@@ -142,9 +145,17 @@ func (g *Gate) hasRoom() bool {
 func (g *Gate) Add(raw net.Conn) *Conn {
 	c := &Conn{Conn: raw, gate: g, address: addressOf(raw)}
 	c.silent.Store(true)
+	var silence time.Duration
+	if g.o.ClientSpeaksFirst {
+		silence = silentFor(raw)
+	}
 	g.mu.Lock()
 	g.mu.conns++
 	c.enterLocked()
+	if silence >= grace {
+		c.since = c.since.Add(-silence)
+		g.mu.strangers.MoveToFront(c.place)
+	}
 	g.makeRoomAndUnlock()
 	return c
 }
@@ -220,10 +231,11 @@ func (g *Gate) oldestLocked() (oldest *Conn) {
 		switch {
 		case time.Since(c.since) < grace: // as for all that follow
 			return oldest
+		case oldest != nil && c.address != greedy: // not worth the system call below
 		case c.standing != awaited || !c.silent.Load() || unread(c.Conn):
 		case !greedy.IsValid() || c.address == greedy:
 			return c
-		case oldest == nil:
+		default:
 			oldest = c
 		}
 	}

@@ -3,6 +3,7 @@ package admission
 import (
 	"net"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -21,4 +22,23 @@ func unread(c net.Conn) bool {
 	bytes := 0
 	err = raw.Control(func(fd uintptr) { bytes, _ = unix.IoctlGetInt(int(fd), unix.TIOCINQ) })
 	return err == nil && bytes > 0
+}
+
+// silentFor is how long a connection that was just accepted has waited in the listen queue without sending anything.
+func silentFor(c net.Conn) (silence time.Duration) {
+	s, ok := c.(syscall.Conn)
+	if !ok {
+		return 0
+	}
+	raw, err := s.SyscallConn()
+	if err != nil {
+		return 0
+	}
+	_ = raw.Control(func(fd uintptr) { // a closed connection has no silence
+		info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+		if err == nil && info.Bytes_received == 0 {
+			silence = time.Duration(info.Last_data_recv) * time.Millisecond
+		}
+	})
+	return silence
 }

@@ -42,7 +42,7 @@ const patience = 30 * time.Second
 func New(s Service, l net.Listener, log *slog.Logger) *Frontend {
 	gate := admission.New(admission.Options{
 		Bytes: s.Strangers, Connections: s.Connections, Patience: cmp.Or(s.Patience, patience),
-		HeaderBytesMax: headerBytesMax,
+		HeaderBytesMax: headerBytesMax, ClientSpeaksFirst: s.Scheme == "http",
 	})
 	return &Frontend{
 		Service: s, Listener: gate.Listener(l), Gate: gate, Waiters: longpoll.New(),
