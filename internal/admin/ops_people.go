@@ -80,6 +80,11 @@ var (
 		Summary:    "Get a group and its members.",
 		Permission: access.PeopleManage,
 	})
+	OpChangePeopleGroup = declare[PeopleGroupChange, PeopleGroup](peopleSection, Endpoint{
+		Name: "ChangePeopleGroup", Method: "PATCH", Path: "/v1/groups/{group}",
+		Summary:    "Update a group, or give it an account.",
+		Permission: access.PeopleManage,
+	})
 	OpDeletePeopleGroup = declare[NoBody, NoBody](peopleSection, Endpoint{
 		Name: "DeletePeopleGroup", Method: "DELETE", Path: "/v1/groups/{group}",
 		Summary:    "Delete a group that has neither members nor data.",

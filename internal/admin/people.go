@@ -110,6 +110,13 @@ type NewPeopleGroup struct {
 	Account     bool   `json:"account,omitempty"` // it owns buckets and sites
 }
 
+// PeopleGroupChange is the body of PATCH /v1/groups/{group}; what is absent stays.
+type PeopleGroupChange struct {
+	Title       *string `json:"title,omitempty"`
+	Description *string `json:"description,omitempty"`
+	Account     bool    `json:"account,omitempty"` // gives it an account, unless it has one
+}
+
 // PeopleMember is the body of PUT /v1/groups/{group}/members/{person}.
 type PeopleMember struct {
 	Manager bool `json:"manager"` // looks after the group

@@ -15,8 +15,8 @@ import (
 
 func (a *app) groupCommand() *cobra.Command {
 	return a.onNode(group("group", "Manage groups of people",
-		a.groupCreateCommand(), a.groupListCommand(), a.groupShowCommand(), a.groupAddCommand(), a.groupRemoveCommand(),
-		a.handOverCommand("group"), a.groupDeleteCommand()))
+		a.groupCreateCommand(), a.groupListCommand(), a.groupShowCommand(), a.groupUpdateCommand(), a.groupAddCommand(),
+		a.groupRemoveCommand(), a.handOverCommand("group"), a.groupDeleteCommand()))
 }
 
 func (a *app) groupCreateCommand() *cobra.Command {
@@ -31,6 +31,35 @@ func (a *app) groupCreateCommand() *cobra.Command {
 	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 		n.Name = args[0]
 		g, err := client.CreatePeopleGroup(ctx, n)
+		if err != nil {
+			return err
+		}
+		return a.showGroup(g)
+	})
+	return c
+}
+
+func (a *app) groupUpdateCommand() *cobra.Command {
+	var title, description string
+	var change admin.PeopleGroupChange
+	c := &cobra.Command{
+		Use: "update GROUP", Short: "Update a group's display name, or give it an account", Args: exactly("GROUP"),
+	}
+	f := c.Flags()
+	f.StringVar(&title, "title", "", "display `NAME`")
+	f.StringVar(&description, "description", "", "free-form `TEXT` that describes the group")
+	f.BoolVar(&change.Account, "account", false, "give the group an account, so that it can own buckets and sites")
+	c.RunE = a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
+		if f.Changed("title") {
+			change.Title = &title
+		}
+		if f.Changed("description") {
+			change.Description = &description
+		}
+		if change == (admin.PeopleGroupChange{}) {
+			return usage("nothing to change: see \"%s --help\"", c.CommandPath())
+		}
+		g, err := client.ChangePeopleGroup(ctx, args[0], change)
 		if err != nil {
 			return err
 		}

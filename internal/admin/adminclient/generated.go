@@ -999,6 +999,14 @@ func (c *Client) PeopleGroup(ctx context.Context, group string) (admin.PeopleGro
 	return fetch(ctx, c, admin.OpPeopleGroup, nil, group)
 }
 
+// ChangePeopleGroup calls PATCH /v1/groups/{group}.
+// Update a group, or give it an account.
+func (c *Client) ChangePeopleGroup(
+	ctx context.Context, group string, in admin.PeopleGroupChange,
+) (admin.PeopleGroup, error) {
+	return call(ctx, c, admin.OpChangePeopleGroup, in, nil, group)
+}
+
 // DeletePeopleGroup calls DELETE /v1/groups/{group}.
 // Delete a group that has neither members nor data.
 func (c *Client) DeletePeopleGroup(ctx context.Context, group string) error {

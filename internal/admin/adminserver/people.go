@@ -44,6 +44,7 @@ type People interface {
 	Group(ctx context.Context, groupID string) (*people.Group, error)
 	GroupByName(ctx context.Context, name string) (*people.Group, error)
 	CreateGroup(ctx context.Context, by people.Actor, n people.NewGroup) (*people.Group, error)
+	UpdateGroup(ctx context.Context, by people.Actor, groupID string, u people.GroupUpdate) (*people.Group, error)
 	DeleteGroup(ctx context.Context, by people.Actor, groupID string) error
 	Members(ctx context.Context, groupID string) ([]*people.Person, error)
 	Join(ctx context.Context, by people.Actor, personID, groupID string, manager bool) error
@@ -317,6 +318,18 @@ func (s *Server) getGroup(r *http.Request) (admin.PeopleGroup, error) {
 		}
 	}
 	return out, err
+}
+
+func (s *Server) changeGroup(r *http.Request, c admin.PeopleGroupChange) (admin.PeopleGroup, error) {
+	g, err := s.findGroup(r.Context(), r.PathValue("group"))
+	if err != nil {
+		return admin.PeopleGroup{}, err
+	}
+	update := people.GroupUpdate{Title: c.Title, Description: c.Description, Account: c.Account}
+	if _, err := s.o.People.UpdateGroup(r.Context(), operator(r), g.ID, update); err != nil {
+		return admin.PeopleGroup{}, err
+	}
+	return s.getGroup(r)
 }
 
 func (s *Server) deleteGroup(r *http.Request) error {

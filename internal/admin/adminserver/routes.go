@@ -267,6 +267,7 @@ func (s *Server) routes() []route {
 		handleOut(admin.OpPeopleGroups, s.listGroups),
 		handle(admin.OpCreatePeopleGroup, s.createGroup),
 		handleOut(admin.OpPeopleGroup, s.getGroup),
+		handle(admin.OpChangePeopleGroup, s.changeGroup),
 		handleEmpty(admin.OpDeletePeopleGroup, s.deleteGroup),
 		handleEmpty(admin.OpErasePeopleGroup, s.eraseGroup),
 		handleOut(admin.OpHoldings, s.listHoldings),

@@ -17,7 +17,7 @@ func (s *People) Erase(ctx context.Context, by Actor, personID string) error {
 			return nil
 		case Leaving:
 		default:
-			return refuse(NotNow, "%s has not left", p.Name)
+			return refuse(NotNow, "the account of %s is not closed: close it first", p.Name)
 		}
 		for _, groupID := range slices.Clone(p.Groups) {
 			if err := e.leave(p, groupID); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/audit"
+	"grange/internal/lib/id"
 	"grange/internal/store/db"
 )
 
@@ -109,9 +110,11 @@ func (s *People) Groups(ctx context.Context) (groups []*Group, err error) {
 type GroupUpdate struct {
 	Title       *string
 	Description *string
+	// Account gives the group an account, unless it has one.
+	Account bool
 }
 
-// UpdateGroup changes what a group says about itself.
+// UpdateGroup changes what a group says about itself, or gives it an account.
 func (s *People) UpdateGroup(ctx context.Context, by Actor, groupID string, u GroupUpdate) (g *Group, err error) {
 	err = s.change(ctx, by, func(e *edit) error {
 		if g, err = e.group(groupID); err != nil {
@@ -119,6 +122,15 @@ func (s *People) UpdateGroup(ctx context.Context, by Actor, groupID string, u Gr
 		}
 		setIf(&g.Title, u.Title)
 		setIf(&g.Description, u.Description)
+		if u.Account && g.Account == (id.Account{}) {
+			r, _, err := rules(e.View)
+			if err != nil {
+				return err
+			}
+			if err := e.newAccount(&g.Account, g.Name, g.Title, r.groupQuota()); err != nil {
+				return err
+			}
+		}
 		e.saveGroup(g)
 		return checkTexts(g.Title, g.Description)
 	})

@@ -95,3 +95,20 @@ func TestNewGroupGetsTheDefaultQuota(t *testing.T) {
 		}
 	}
 }
+
+func TestGroupGetsAnAccountLaterAndOnlyOnce(t *testing.T) {
+	w, ctx := newWorld(t), t.Context()
+	_, err := w.SetRules(ctx, operator, func(r *people.Rules) { r.GroupBytesMax = 9 })
+	w.must(err)
+	board, err := w.CreateGroup(ctx, operator, people.NewGroup{Name: "board"})
+	w.must(err)
+	for range 2 {
+		_, err := w.UpdateGroup(ctx, operator, board.ID, people.GroupUpdate{Account: true})
+		w.must(err)
+		board, err = w.Group(ctx, board.ID)
+		w.must(err)
+		if a, err := w.parts.Catalog.View().Account(board.Account); a.Name != "board" || a.BytesMax != 9 {
+			t.Errorf("got the account %+v, %v", a, err)
+		}
+	}
+}
