@@ -6,6 +6,7 @@ package freeport
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -40,10 +41,9 @@ func probe(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	defer listener.Close()
 	socket, err := config.ListenPacket(ctx, "udp", address)
-	if err != nil {
-		return err
+	if err == nil {
+		err = socket.Close()
 	}
-	return socket.Close()
+	return errors.Join(err, listener.Close())
 }
