@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"os"
 	"sync/atomic"
+	"syscall"
 )
 
 // The range lies below Linux's ephemeral ports, which begin at 32768.
@@ -22,28 +23,23 @@ const (
 
 var picked atomic.Int64
 
-// Pick returns an address of ip that is free for TCP and UDP. A process gets a port again only after all others.
+// Pick returns an address of ip, which is on loopback, at which nobody listens. A process gets a port again only after
+// all others.
+//
+// It tries to connect, and not to listen: a process that another test starts at that moment would hold a copy of the
+// socket until its exec, and keep the port taken.
 func Pick(ctx context.Context, ip netip.Addr) (netip.AddrPort, error) {
-	var err error
 	for range count {
 		offset := (int64(os.Getpid())*97 + picked.Add(1)) % count // processes start in different places
 		address := netip.AddrPortFrom(ip, uint16(first+offset))   //nolint:gosec // below 30000
-		if err = probe(ctx, address.String()); err == nil {
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address.String())
+		if errors.Is(err, syscall.ECONNREFUSED) {
 			return address, nil
 		}
+		if err != nil {
+			return netip.AddrPort{}, fmt.Errorf("look for a free port: %w", err)
+		}
+		_ = conn.Close() // nothing was sent
 	}
-	return netip.AddrPort{}, fmt.Errorf("no free port: %w", err)
-}
-
-func probe(ctx context.Context, address string) error {
-	var config net.ListenConfig
-	listener, err := config.Listen(ctx, "tcp", address)
-	if err != nil {
-		return err
-	}
-	socket, err := config.ListenPacket(ctx, "udp", address)
-	if err == nil {
-		err = socket.Close()
-	}
-	return errors.Join(err, listener.Close())
+	return netip.AddrPort{}, errors.New("no free port")
 }

@@ -30,11 +30,11 @@ func TestNoPortIsPickedTwice(t *testing.T) {
 
 func TestPortInUseIsSkipped(t *testing.T) {
 	taken := pick(t)
-	socket, err := new(net.ListenConfig).ListenPacket(t.Context(), "udp", taken.String())
+	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", taken.String())
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer socket.Close()
+	defer listener.Close()
 	picked.Add(-1) // the same port is next
 	if got := pick(t); got == taken {
 		t.Errorf("got %s, which is in use", got)
