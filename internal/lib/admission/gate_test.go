@@ -215,8 +215,15 @@ func TestTricklingStrangersAreEndedInTime(t *testing.T) {
 func TestWhatHeadersBecomeIsCounted(t *testing.T) {
 	s := serve(t, admission.Options{Bytes: 16 << 20, HeaderBytesMax: 64 << 10})
 	lines := strings.Repeat("a:\r\n", 10_000)
+	var endless []*client
 	for i := range 50 {
-		s.from(fmt.Sprintf("127.0.1.%d", i+1)).say("GET / HTTP/1.1\r\n" + lines)
+		endless = append(endless, s.from(fmt.Sprintf("127.0.1.%d", i+1)))
+		endless[i].say("GET / HTTP/1.1\r\n" + lines)
+	}
+	for _, c := range endless { // the gate's counts are low before it has accepted them, too
+		if got := c.status(); got == http.StatusOK {
+			t.Errorf("a header without an end: got %d", got)
+		}
 	}
 	s.await("their end", func(st admission.Stats) bool { return st.Strangers < 10 })
 	c := s.from("127.0.0.2")
