@@ -112,9 +112,12 @@ func FuzzOpen(f *testing.F) {
 	f.Add("KEY", "AQ")
 	f.Fuzz(func(t *testing.T, keyID, token string) {
 		got, _, err := cluster.Open(keyID, token)
-		// The decoder of base64 skips line ends, and leaves spare bits of the last character alone.
-		if err == nil && (keyID != c.AccessKeyID || !got.Expires.Equal(s.Expires)) {
+		// Each process of the fuzzer seals the sample under an id of its own, so the seed's id may be another than c's.
+		if err == nil && (got.AccessKeyID != s.AccessKeyID || !got.Expires.Equal(s.Expires)) {
 			t.Errorf("took %q with %q: %+v", token, keyID, got)
+		}
+		if _, _, withOurs := cluster.Open(c.AccessKeyID, token); err == nil && withOurs == nil && keyID != c.AccessKeyID {
+			t.Errorf("took %q with both %q and %q", token, keyID, c.AccessKeyID)
 		}
 		if err != nil && !errors.Is(err, ErrInvalid) {
 			t.Errorf("an error of another kind: %v", err)
