@@ -75,14 +75,14 @@ func (m *member) invite(t *testing.T) string {
 func eventually(t *testing.T, what string, ask func() string) {
 	t.Helper()
 	var last string
-	patience := 40 * time.Second
-	for began := time.Now(); time.Since(began) < patience; time.Sleep(50 * time.Millisecond) {
+	timeout := 40 * time.Second
+	for began := time.Now(); time.Since(began) < timeout; time.Sleep(50 * time.Millisecond) {
 		if last = ask(); last == "" {
 			return
 		}
 		// A round of repair that meets a group without a leader is repeated a minute later.
 		if strings.Contains(last, "could not ask all groups") {
-			patience = 2 * time.Minute
+			timeout = 2 * time.Minute
 		}
 	}
 	t.Fatalf("%s: %s", what, last)

@@ -346,7 +346,7 @@ func TestUnfinishedSignedChunksStayWithinTheMemory(t *testing.T) {
 }
 
 // Thousands of strangers of all kinds, and 16 honest clients, who lose less than a fifth of their speed. The strangers
-// are stopped and go on by turns, so that other work on this machine slows down both alike. Real strangers bring their
+// are stopped and go on by turns, so that other work on this machine slows down both alike. Real attackers bring their
 // own processors, so the share that their process takes here is not held against the server.
 func TestHonestClientsHardlyNoticeThousandsOfStrangers(t *testing.T) {
 	s := start(t)
@@ -369,7 +369,7 @@ func TestHonestClientsHardlyNoticeThousandsOfStrangers(t *testing.T) {
 	}
 	c.disperse()
 	most := stop()
-	t.Logf("%.0f requests/s alone, %.0f among %d strangers who took %.0f %% of the processors; at most %d MiB",
+	t.Logf("%.0f requests/s alone, %.0f among %d attackers who took %.0f %% of the processors; at most %d MiB",
 		alone/float64(rounds), among/float64(rounds), count, 100*taken, most>>20)
 	// A short run on a busy machine only shows that nobody is shut out.
 	if least := float64(pick(50, 80)) / 100; among < least*alone*(1-taken) {
