@@ -63,8 +63,8 @@ picture: ## Photograph all pages of the console into .tools/pictures, and renew 
 	cp .tools/pictures/console.png docs/console.png
 	cp .tools/pictures/calendar.png docs/members/calendar.png
 
-race: ## Run all Go tests, the long ones too, with the race detector (needs a C compiler)
-	CGO_ENABLED=1 go test -race -timeout 40m ./...
+race: ## Run all Go tests but the simulator with the race detector (needs a C compiler)
+	CGO_ENABLED=1 go test -race -timeout 40m $$(go list ./... | grep -v /cluster/sim)
 
 fuzz: ## Fuzz every decoder for FUZZTIME each
 	tools/fuzz.sh $(FUZZTIME)

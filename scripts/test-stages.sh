@@ -91,10 +91,17 @@ stage_systemd() {
 	with_fast_compiler go build -o .tools/bin/grange ./cmd/grange
 	scripts/systemd-test .tools/bin/grange
 }
-# Go's test cache resumes this stage by package. Names of tests recur between packages.
+# Go's test cache resumes this stage by package. Names of tests recur between packages. The simulator steps a whole
+# cluster in one goroutine, so its worlds would show the race detector nothing in an hour. The tests of node have
+# deadlines, and run alone.
 stage_race_long() {
 	scripts/test-deps
-	TEST_RESUME="" with_race go_test -timeout 90m -race ./...
+	packages=$(go list ./... | grep -vx -e grange/internal/cluster/sim -e grange/internal/node)
+	export TEST_RESUME=""
+	with_race go_test -timeout 90m -race ./internal/node
+	with_race go_test -timeout 90m -race -short ./internal/cluster/sim
+	# shellcheck disable=SC2086 # one argument for each package
+	with_race go_test -timeout 90m -race $packages
 }
 stage_sim_long() { go_test -count=1 -timeout 90m ./internal/cluster/sim -run Survive -from "${SEED:-$(date +%s)}"; }
 stage_fuzz() { tools/fuzz.sh "${FUZZTIME:-20s}"; }
