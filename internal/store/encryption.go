@@ -252,7 +252,7 @@ func (o *Object) CanOpen() error {
 // unlocked is the key of the content. What opens it came by way of Unlock.
 func (o *Object) unlocked() (*sealing, error) {
 	if o.content.sealing == nil {
-		opened, err := o.content.store.openSealing(o.Meta.Envelope, o.Bucket, o.Key, o.content.by)
+		opened, err := o.content.store.openSealing(o.Meta.Envelope, o.Bucket, o.ContentKey(), o.content.by)
 		if err != nil {
 			return nil, err
 		}

@@ -24,6 +24,7 @@ var ErrExportLost = replica.ErrMomentLost
 type Export struct {
 	Rules        engine.BucketRules
 	Notification object.Notification
+	Tree         engine.TreeState
 
 	store  *Store
 	bucket *catalog.Bucket
@@ -46,6 +47,7 @@ func (s *Store) Export(ctx context.Context, b *catalog.Bucket) (*Export, error) 
 		return nil, fmt.Errorf("open bucket %s for a backup: %w", b.Name, err)
 	}
 	e.Rules, e.Notification = a.Bucket.BucketRules, *a.Notification
+	e.Tree = a.Bucket.Tree
 	return e, nil
 }
 
@@ -65,6 +67,15 @@ func (e *Export) Page(ctx context.Context, key string, seq uint64, limit int, co
 	return *a.Exported, nil
 }
 
+// Folders returns up to limit folders of a tree, behind the one with a number.
+func (e *Export) Folders(ctx context.Context, after uint64, limit int) ([]object.ExportedFolder, error) {
+	a, err := e.moment.Ask(ctx, object.FolderExportQuery{Bucket: e.bucket.ID, After: after, Max: limit})
+	if err != nil {
+		return nil, fmt.Errorf("read the folders of bucket %s: %w", e.bucket.Name, err)
+	}
+	return a.Folders, nil
+}
+
 // Items returns items with what is stored of them.
 func (e *Export) Items(ctx context.Context, q item.Export) (item.Answer, error) {
 	return askItems(ctx, e.moment, e.bucket, q.Encode())
@@ -73,7 +84,7 @@ func (e *Export) Items(ctx context.Context, q item.Export) (item.Answer, error) 
 // Part is the payload of a part of a version.
 func (e *Export) Part(ctx context.Context, of *object.Version, part object.PartRef) (object.Payload, error) {
 	a, err := e.moment.Ask(ctx, object.PartPayloadQuery{
-		Bucket: e.bucket.ID, Key: of.Key, Upload: of.Upload, Number: part.Number,
+		Bucket: e.bucket.ID, Key: of.ContentKey(), Upload: of.Upload, Number: part.Number,
 		Seq: part.Seq,
 	})
 	if err == nil {
@@ -95,7 +106,9 @@ func (e *Export) Block(ctx context.Context, h id.Hash) ([]byte, error) {
 
 // DataKey is the key that the content of a version is encrypted with, if a key of the cluster opens it; else nil: it is
 // not encrypted, or this node does not have what opens it.
-func (e *Export) DataKey(of *object.Version) *seal.Key { return e.dataKey(of.Meta.Envelope, of.Key) }
+func (e *Export) DataKey(of *object.Version) *seal.Key {
+	return e.dataKey(of.Meta.Envelope, of.ContentKey())
+}
 
 // ItemDataKey is DataKey for a value of an item.
 func (e *Export) ItemDataKey(of *item.Item, v *item.Value) *seal.Key {

@@ -94,7 +94,7 @@ func (o *Object) Parts(ctx context.Context) ([]object.PartRef, error) {
 func (o *Object) payload(ctx context.Context) (object.Payload, error) {
 	c := o.content
 	if c.payload == nil {
-		p, err := c.ask(ctx, object.PayloadQuery{Bucket: o.Bucket, Key: o.Key, Seq: o.Seq})
+		p, err := c.ask(ctx, object.PayloadQuery{Bucket: o.Bucket, Key: o.ContentKey(), Seq: o.ContentSeq()})
 		if err != nil {
 			return object.Payload{}, fmt.Errorf("read the content of %s: %w", o.Key, err)
 		}
@@ -108,7 +108,9 @@ func (o *Object) partPayload(ctx context.Context, n int, ref object.PartRef) (ob
 	if n < len(o.content.parts) {
 		return o.content.parts[n], nil
 	}
-	q := object.PartPayloadQuery{Bucket: o.Bucket, Key: o.Key, Upload: o.Version.Upload, Number: ref.Number, Seq: ref.Seq}
+	q := object.PartPayloadQuery{
+		Bucket: o.Bucket, Key: o.ContentKey(), Upload: o.Version.Upload, Number: ref.Number, Seq: ref.Seq,
+	}
 	p, err := o.content.ask(ctx, q)
 	if err != nil {
 		return object.Payload{}, fmt.Errorf("read part %d of %s: %w", ref.Number, o.Key, err)

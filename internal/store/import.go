@@ -35,17 +35,38 @@ type ImportBatch struct {
 
 // ImportRules are what the bucket of an import is to be like.
 type ImportRules struct {
-	LastSeq uint64 // the highest of the versions and items that are to come
-	Rules   engine.BucketRules
+	LastSeq    uint64 // the highest of the versions and items that are to come
+	Rules      engine.BucketRules
+	LastNumber uint64 // as in object.BeginImport
 }
 
 // Import begins an import, or goes on with one that was interrupted. It is ErrBucketState when the bucket was used
 // otherwise.
 func (s *Store) Import(ctx context.Context, b *catalog.Bucket, r ImportRules) (*Import, error) {
-	if _, err := s.update(ctx, b, "", object.BeginImport{Bucket: b.ID, LastSeq: r.LastSeq, Rules: r.Rules}); err != nil {
+	begin := object.BeginImport{Bucket: b.ID, LastSeq: r.LastSeq, Rules: r.Rules, LastNumber: r.LastNumber}
+	if _, err := s.update(ctx, b, "", begin); err != nil {
 		return nil, fmt.Errorf("prepare bucket %s for a restore: %w", b.Name, err)
 	}
 	return &Import{s, b}, nil
+}
+
+// Folders makes folders of a tree, as Export.Folders gave them. It returns how many still wait for their parents.
+func (i *Import) Folders(ctx context.Context, rows [][]byte) (waiting int, _ error) {
+	r, err := i.store.propose(ctx, i.bucket.Group(""), object.ImportFolders{Bucket: i.bucket.ID, Rows: rows})
+	if err == nil {
+		err = i.store.refuse(ctx, i.bucket, r.Code)
+	}
+	for n := 0; err == nil && n < len(r.Results); n++ {
+		if code := r.Results[n].Code; code == engine.NotFound {
+			waiting++
+		} else {
+			err = refusal(code)
+		}
+	}
+	if err != nil {
+		return 0, fmt.Errorf("restore the folders of bucket %s: %w", i.bucket.Name, err)
+	}
+	return waiting, nil
 }
 
 // Batch begins a batch.

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index"
+	"grange/internal/cluster/index/engine"
 	"grange/internal/cluster/index/item"
 	"grange/internal/cluster/index/object"
 	"grange/internal/lib/id"
@@ -138,6 +140,9 @@ func (p *RewrapPass) stepVersions(ctx context.Context, b *catalog.Bucket) error 
 		return err
 	}
 	defer export.Close()
+	if export.Tree.Stage == engine.Tree {
+		return p.stepTree(ctx, b, export)
+	}
 	key, seq := p.cursor.objectKey, uint64(0)
 	for complete := key; ; {
 		page, err := export.Page(ctx, key, seq, rewrapPage, false)
@@ -161,6 +166,27 @@ func (p *RewrapPass) stepVersions(ctx context.Context, b *catalog.Bucket) error 
 	}
 }
 
+// stepTree goes through a whole tree in one snapshot. A move can take a version past the cursor, or away before it is
+// rewrapped, so the tree is done only with a snapshot in which nothing was left to do.
+func (p *RewrapPass) stepTree(ctx context.Context, b *catalog.Bucket, export *Export) error {
+	rewrapped, unopened := p.Rewrapped, maps.Clone(p.Unopened)
+	for key, seq := "", uint64(0); ; {
+		page, err := export.Page(ctx, key, seq, rewrapPage, false)
+		if err == nil {
+			err = p.rewrapVersions(ctx, b, page.Versions)
+		}
+		if err != nil || !page.More {
+			p.cursor.versionsDone = err == nil && p.Rewrapped == rewrapped
+			if !p.cursor.versionsDone {
+				p.Unopened = unopened // the next step counts them again
+			}
+			return err
+		}
+		last := page.Versions[len(page.Versions)-1]
+		key, seq = last.Key, last.Seq
+	}
+}
+
 func (p *RewrapPass) rewrapVersions(ctx context.Context, b *catalog.Bucket, versions []object.Exported) error {
 	var changes []object.NewEnvelope
 	for i := range versions {
@@ -168,7 +194,7 @@ func (p *RewrapPass) rewrapVersions(ctx context.Context, b *catalog.Bucket, vers
 		if err != nil {
 			return err
 		}
-		if fresh := p.rewrapped(v.Meta.Envelope, b.ID, v.Key); fresh != nil {
+		if fresh := p.rewrapped(v.Meta.Envelope, b.ID, v.ContentKey()); fresh != nil {
 			changes = append(changes, object.NewEnvelope{Key: v.Key, Version: v.ID, Old: v.Meta.Envelope, New: fresh})
 		}
 	}

@@ -185,6 +185,8 @@ func refusal(c engine.Code) error {
 		return ErrLocked
 	case engine.FileLocked:
 		return ErrFileLocked
+	case engine.NotAtomic:
+		return ErrNotAtomic
 	case engine.NoObjectLock:
 		return ErrNoObjectLock
 	case engine.StateConflict:

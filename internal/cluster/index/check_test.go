@@ -2,7 +2,9 @@ package index
 
 import (
 	"encoding/binary"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -47,10 +49,27 @@ func bucketKeyOf(t testing.TB, r enginetest.Row) (b id.Bucket, key string, rest 
 	return b, key, rest
 }
 
+// chainRows lists the rows of a table of versions, and those of its counterpart for trees in the same form: with
+// "FOLDER NUMBER/NAME" as the key. It leaves out the entries of subfolders.
+func chainRows(t testing.TB, r kv.Reader, table byte) []enginetest.Row {
+	t.Helper()
+	all := tableRows(t, r, table)
+	for _, row := range tableRows(t, r, table-'a'+'A') {
+		at, rest := placeOf(t, row)
+		if !strings.HasSuffix(at.name, "/") {
+			key := fmt.Sprintf("folder %d/%s", at.folder, at.name)
+			row.Tail = append(engine.AppendText(at.bucket.AppendKey(nil), key), rest...)
+			all = append(all, row)
+		}
+	}
+	return all
+}
+
 // checkState recomputes everything that is stored twice, by reading the whole state.
 func checkState(t testing.TB, r kv.Reader) {
 	t.Helper()
 	stats := checkVersions(t, r)
+	checkTrees(t, r, stats)
 	checkUploads(t, r, stats)
 	checkBuckets(t, r, stats)
 	checkContent(t, r)
@@ -82,7 +101,7 @@ func checkVersions(t testing.TB, r kv.Reader) map[id.Bucket]*engine.BucketStats 
 		statsOf(stats, b).Versions++
 		statsOf(stats, b).Bytes += rec.Size
 	}
-	for _, head := range tableRows(t, r, tableHead) {
+	for _, head := range chainRows(t, r, tableHead) {
 		b, key, _ := bucketKeyOf(t, head)
 		var rec indexpb.Record
 		head.Into(t, &rec)
@@ -96,7 +115,7 @@ func checkVersions(t testing.TB, r kv.Reader) map[id.Bucket]*engine.BucketStats 
 		statsOf(stats, b).Objects++
 		count(b, &rec)
 	}
-	for _, other := range tableRows(t, r, tableVersion) {
+	for _, other := range chainRows(t, r, tableVersion) {
 		b, key, rest := bucketKeyOf(t, other)
 		k := bucketKey{b, key}
 		var rec indexpb.Record
@@ -121,7 +140,7 @@ func checkVersions(t testing.TB, r kv.Reader) map[id.Bucket]*engine.BucketStats 
 		}
 	}
 	stored := make(map[bucketKey]uint64)
-	for _, null := range tableRows(t, r, tableNull) {
+	for _, null := range chainRows(t, r, tableNull) {
 		b, key, _ := bucketKeyOf(t, null)
 		stored[bucketKey{b, key}] = binary.BigEndian.Uint64(null.Value[1:])
 	}
@@ -195,12 +214,18 @@ func checkContent(t testing.TB, r kv.Reader) {
 	}
 	want := make(map[string]uint32) // payload row: extents
 	for _, table := range []byte{tableHead, tableVersion} {
-		for _, version := range tableRows(t, r, table) {
+		for _, version := range chainRows(t, r, table) {
 			b, key, _ := bucketKeyOf(t, version)
 			var rec indexpb.Record
 			version.Into(t, &rec)
 			if rec.DeleteMarker {
 				continue
+			}
+			if rec.ContentKey != nil {
+				key = string(rec.ContentKey)
+			}
+			if rec.ContentSeq != 0 {
+				rec.Seq = rec.ContentSeq
 			}
 			want[string(binary.BigEndian.AppendUint64(v.OfText(tablePayload, b, key), rec.Seq))] = rec.Extents
 			payload, err := v.Payload(object.Version{Bucket: b, Key: key, Seq: rec.Seq})

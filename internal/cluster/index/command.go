@@ -94,6 +94,11 @@ var since = format.Table{
 	"unlock_files":     format.Four,
 	"set_properties":   format.Four,
 	"rewrap":           format.Five,
+	"convert_to_tree":  format.Six,
+	"move":             format.Six,
+	"delete_folder":    format.Six,
+	"undelete":         format.Six,
+	"import_folders":   format.Six,
 	"sequence":         SequenceNeeds,
 }
 
@@ -109,6 +114,7 @@ type Result struct {
 	Condemned []block.Address // for Condemn: those that no record names and that are to be deleted from the disks
 	Results   []Result        // for a command of several steps, one each
 	Body      []byte          // for a ModelCommand: what the model answers
+	Converted bool            // for ConvertToTree: the bucket is a tree now
 }
 
 // DecodeResult reads what Machine.Apply returned.
@@ -125,7 +131,7 @@ func DecodeResult(raw []byte) (Result, error) {
 }
 
 func resultFromPB(p *indexpb.Result) (r Result, err error) {
-	r = Result{Code: engine.Code(p.GetCode()), Epoch: block.Epoch(p.GetEpoch()), Body: p.GetBody()}
+	r = Result{Code: engine.Code(p.GetCode()), Epoch: block.Epoch(p.GetEpoch()), Body: p.GetBody(), Converted: p.GetConverted()}
 	if r.Version, r.Part, err = object.ResultFromPB(p); err != nil {
 		return Result{}, err
 	}

@@ -321,7 +321,16 @@ var (
 )
 
 // TestMachineBehavesLikeItsTwin applies random commands to both and compares all that can be read.
-func TestMachineBehavesLikeItsTwin(t *testing.T) {
+func TestMachineBehavesLikeItsTwin(t *testing.T) { testAgainstTwin(t, 0) }
+
+// The twin knows no trees, so S3 cannot tell one from a flat bucket: not while it is converted either.
+func TestTreesBehaveLikeTheTwin(t *testing.T) { testAgainstTwin(t, 100) }
+
+// withoutTrees ignores what only a tree tells.
+var withoutTrees = cmp.Options{cmpopts.EquateEmpty(), cmpopts.IgnoreTypes(object.TreeInfo{}, object.NodeID(0))}
+
+// testAgainstTwin begins to convert the buckets at the step convertFrom; 0: never.
+func testAgainstTwin(t *testing.T, convertFrom int) {
 	seeds := []uint64{1, 2, 3, 4}
 	if testing.Short() {
 		seeds = seeds[:2] // make test takes all
@@ -340,9 +349,12 @@ func TestMachineBehavesLikeItsTwin(t *testing.T) {
 				if step == 0 {
 					c = object.SetLockRule{Bucket: 3, Fresh: true}
 				}
+				if convertFrom > 0 && step >= convertFrom && step%4 == 0 {
+					w.apply(object.ConvertToTree{Bucket: id.Bucket(1 + step/4%3)}) // one key
+				}
 				want := tw.apply(c, namedBlocks(t, w.db))
 				got := w.apply(c)
-				if diff := cmp.Diff(want, got, cmpopts.EquateEmpty()); diff != "" {
+				if diff := cmp.Diff(want, got, withoutTrees); diff != "" {
 					t.Fatalf("step %d: answer to %+v (-twin +machine):\n%s", step, c, diff)
 				}
 				codes[got.Code]++
@@ -353,6 +365,9 @@ func TestMachineBehavesLikeItsTwin(t *testing.T) {
 				if t.Failed() {
 					t.Fatalf("step %d, after %#v", step, c)
 				}
+			}
+			if state, _ := s.view.State(3); convertFrom > 0 && state.Tree.Stage != engine.Tree {
+				t.Errorf("bucket 3 ends as %+v, want a tree", state.Tree)
 			}
 			w.drain()
 			checkState(t, w.db)
@@ -438,7 +453,7 @@ func compareVersion(t *testing.T, v *View, got object.Version, want *twinVersion
 	expected := want.Version
 	expected.Latest = latest
 	expected.Versioned = versioned
-	if diff := cmp.Diff(expected, got, cmpopts.EquateEmpty()); diff != "" {
+	if diff := cmp.Diff(expected, got, withoutTrees); diff != "" {
 		t.Errorf("version (-twin +machine):\n%s", diff)
 	}
 	if want.DeleteMarker {
@@ -448,15 +463,15 @@ func compareVersion(t *testing.T, v *View, got object.Version, want *twinVersion
 	if err != nil {
 		t.Errorf("payload of %s/%q: %v", got.Bucket, got.Key, err)
 	}
-	if diff := cmp.Diff(want.payload, payload, cmpopts.EquateEmpty()); diff != "" {
+	if diff := cmp.Diff(want.payload, payload, withoutTrees); diff != "" {
 		t.Errorf("payload (-twin +machine):\n%s", diff)
 	}
 	for _, ref := range payload.Parts {
-		part, err := v.PartPayload(got.Bucket, got.Key, got.Upload, ref)
+		part, err := v.PartPayload(got.Bucket, got.ContentKey(), got.Upload, ref)
 		if err != nil {
 			t.Errorf("part %d of %s/%q: %v", ref.Number, got.Bucket, got.Key, err)
 		}
-		if diff := cmp.Diff(want.parts[ref.Number], part, cmpopts.EquateEmpty()); diff != "" {
+		if diff := cmp.Diff(want.parts[ref.Number], part, withoutTrees); diff != "" {
 			t.Errorf("part payload (-twin +machine):\n%s", diff)
 		}
 	}
@@ -465,7 +480,7 @@ func compareVersion(t *testing.T, v *View, got object.Version, want *twinVersion
 func compareParts(t *testing.T, v *View, want *twinUpload) {
 	t.Helper()
 	got, err := v.Upload(want.Bucket, want.Key, want.ID)
-	if diff := cmp.Diff(want.Upload, got, cmpopts.EquateEmpty()); diff != "" || err != nil {
+	if diff := cmp.Diff(want.Upload, got, withoutTrees); diff != "" || err != nil {
 		t.Errorf("upload: %v (-twin +machine):\n%s", err, diff)
 	}
 	numbers := slices.Sorted(maps.Keys(want.parts))
@@ -479,7 +494,7 @@ func compareParts(t *testing.T, v *View, want *twinUpload) {
 			t.Errorf("part (-twin +machine):\n%s", diff)
 		}
 		payload, err := v.PartPayload(want.Bucket, want.Key, want.ID, object.PartRef{Number: number, Seq: page.Parts[0].Seq})
-		if diff := cmp.Diff(want.parts[number].payload, payload, cmpopts.EquateEmpty()); diff != "" || err != nil {
+		if diff := cmp.Diff(want.parts[number].payload, payload, withoutTrees); diff != "" || err != nil {
 			t.Errorf("part payload: %v (-twin +machine):\n%s", err, diff)
 		}
 		after = number
@@ -500,7 +515,7 @@ func compareListings(t *testing.T, s *source, b id.Bucket, bucket *twinBucket) {
 	entryKey := func(e object.ListEntry) string { return e.Key }
 	if diff := cmp.Diff(wantEntries(rollUp(live, entryKey, prefix, delimiter, after)),
 		listAll(t, s.view, object.ListQuery{Bucket: b, Prefix: prefix, Delimiter: delimiter, After: after, Max: size}),
-		cmpopts.EquateEmpty()); diff != "" {
+		withoutTrees); diff != "" {
 		t.Errorf("list %s (-twin +machine):\n%s", label, diff)
 	}
 	if diff := cmp.Diff(wantEntries(rollUp(all, entryKey, prefix, delimiter, after)),
@@ -508,7 +523,7 @@ func compareListings(t *testing.T, s *source, b id.Bucket, bucket *twinBucket) {
 			Bucket: b, Prefix: prefix, Delimiter: delimiter, KeyMarker: after,
 			VersionMarker: nil, Max: size,
 		}),
-		cmpopts.EquateEmpty()); diff != "" {
+		withoutTrees); diff != "" {
 		t.Errorf("list versions %s (-twin +machine):\n%s", label, diff)
 	}
 	names, of := rollUp(bucket.listedUploads(), func(u object.Upload) string { return u.Key }, prefix, delimiter, after)
@@ -524,7 +539,7 @@ func compareListings(t *testing.T, s *source, b id.Bucket, bucket *twinBucket) {
 		Bucket: b, Prefix: prefix, Delimiter: delimiter,
 		KeyMarker: after, UploadMarker: nil, Max: size,
 	}),
-		cmpopts.EquateEmpty()); diff != "" {
+		withoutTrees); diff != "" {
 		t.Errorf("uploads %s (-twin +machine):\n%s", label, diff)
 	}
 }
@@ -569,7 +584,7 @@ func listAllVersions(t *testing.T, v *View, q object.VersionsQuery) (all []objec
 		if !page.Truncated {
 			return all
 		}
-		if page.NextKey < q.KeyMarker || page.Entries[0].CommonPrefix && page.NextKey == q.KeyMarker {
+		if len(all) > 10_000 || page.NextKey < q.KeyMarker || page.Entries[0].CommonPrefix && page.NextKey == q.KeyMarker {
 			t.Fatalf("list %+v goes back to %q", q, page.NextKey)
 		}
 		q.KeyMarker, q.VersionMarker = page.NextKey, page.NextVersion

@@ -75,7 +75,8 @@ type Question struct {
 type BucketInfo struct {
 	engine.BucketStats
 	engine.BucketRules
-	Seq uint64 // the place of the last write that has one; 0 also when an older program answered
+	Seq  uint64 // the place of the last write that has one; 0 also when an older program answered
+	Tree engine.TreeState
 }
 
 // Answer is what became of a Query. Only what was asked for is set.
@@ -132,7 +133,7 @@ func (v *View) Ask(q Query) (a Answer, err error) {
 	}
 	if of != nil {
 		s, err := v.State(*of)
-		a.Bucket = &BucketInfo{s.BucketStats, s.BucketRules, s.Seq}
+		a.Bucket = &BucketInfo{s.BucketStats, s.BucketRules, s.Seq, s.Tree}
 		return a, err
 	}
 	return a, nil

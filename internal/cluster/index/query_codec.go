@@ -80,7 +80,9 @@ func EncodeAnswer(a *Answer) []byte {
 		Outcome: outcomeOf(a), Session: a.Session, Epoch: uint64(a.Epoch), Known: a.Known, Body: a.Body,
 	}
 	if a.Bucket != nil {
-		s := engine.BucketState{Seq: a.Bucket.Seq, BucketStats: a.Bucket.BucketStats, BucketRules: a.Bucket.BucketRules}
+		s := engine.BucketState{
+			Seq: a.Bucket.Seq, BucketStats: a.Bucket.BucketStats, BucketRules: a.Bucket.BucketRules, Tree: a.Bucket.Tree,
+		}
 		m.Bucket = s.ToPB()
 	}
 	a.ToPB(m)
@@ -111,7 +113,7 @@ func answerFromPB(q Query, m *indexpb.Answer) (a Answer, err error) {
 	}
 	if m.GetBucket() != nil {
 		s := engine.BucketFromPB(m.GetBucket())
-		a.Bucket = &BucketInfo{s.BucketStats, s.BucketRules, s.Seq}
+		a.Bucket = &BucketInfo{s.BucketStats, s.BucketRules, s.Seq, s.Tree}
 	}
 	has := true
 	switch q := q.(type) {

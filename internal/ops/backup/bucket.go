@@ -217,6 +217,9 @@ func (r *bucketRun) attempt(ctx context.Context) (*backuppb.Bucket, error) {
 	if made.Segments, err = list.end(); err != nil {
 		return nil, err
 	}
+	if err := r.folders(ctx, made); err != nil {
+		return nil, err
+	}
 	return made, r.items(ctx, made)
 }
 

@@ -134,6 +134,9 @@ func (j *Job) walk(
 			if err := each(w, b.GetSegments(), &backuppb.SegmentPage{}, w.segments); err != nil {
 				return err
 			}
+			if err := w.leaves(b.GetFolders()); err != nil {
+				return err
+			}
 			if err := each(w, b.GetItems(), &backuppb.ItemRunPage{}, w.itemRuns); err != nil {
 				return err
 			}

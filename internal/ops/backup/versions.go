@@ -70,7 +70,9 @@ func (r *restore) content(ctx context.Context, b *catalog.Bucket, m *backuppb.Bu
 			Years: int(l.GetYears()),
 		}
 	}
-	into, err := r.o.Store.Import(ctx, b, store.ImportRules{LastSeq: m.GetLastSeq() + store.RestoreGap, Rules: rules})
+	into, err := r.o.Store.Import(ctx, b, store.ImportRules{
+		LastSeq: m.GetLastSeq() + store.RestoreGap, Rules: rules, LastNumber: m.GetLastNumber(),
+	})
 	if err != nil {
 		return err
 	}
@@ -86,6 +88,9 @@ func (r *restore) content(ctx context.Context, b *catalog.Bucket, m *backuppb.Bu
 		there: &presence{export: export, more: true},
 	}
 	defer f.there.close()
+	if err := f.folders(ctx, m.GetFolders()); err != nil {
+		return err
+	}
 	var page backuppb.SegmentPage
 	err = eachPage(ctx, r.repo, m.GetSegments(), &page, func() error {
 		for _, s := range page.GetSegments() {
@@ -251,7 +256,7 @@ func (f *filling) commit(ctx context.Context) error {
 func (b *batch) content(ctx context.Context, m *backuppb.Version, one *object.Imported) (err error) {
 	v := &one.Version
 	v.Meta.Envelope, err = envelope(m.GetDataKey(), func(data *seal.Key) ([]byte, error) {
-		return b.into.Envelope(v.Meta.Envelope, v.Key, b.from, data)
+		return b.into.Envelope(v.Meta.Envelope, v.ContentKey(), b.from, data)
 	})
 	if err != nil {
 		return err
@@ -273,7 +278,7 @@ func (b *batch) content(ctx context.Context, m *backuppb.Version, one *object.Im
 		return err
 	}
 	// The parts were sealed like the rest; an upload is the way in which parts come into a bucket.
-	if one.Upload, err = b.into.Upload(ctx, v.Key); err != nil {
+	if one.Upload, err = b.into.Upload(ctx, v.ContentKey()); err != nil {
 		return err
 	}
 	n := 0
@@ -291,7 +296,7 @@ func (b *batch) content(ctx context.Context, m *backuppb.Version, one *object.Im
 				return err
 			}
 			ref := &one.Payload.Parts[n]
-			if ref.Seq, err = b.into.Part(ctx, v.Key, one.Upload, *ref, part); err != nil {
+			if ref.Seq, err = b.into.Part(ctx, v.ContentKey(), one.Upload, *ref, part); err != nil {
 				return err
 			}
 			n++

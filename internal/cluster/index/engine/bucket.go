@@ -58,12 +58,48 @@ type BucketStats struct {
 	Sealed      bool // the bucket was deleted
 }
 
+// TreeStage is how the keys of a bucket are stored.
+type TreeStage uint8
+
+const (
+	// Flat stores each version under its key.
+	Flat TreeStage = iota
+	// Converting has the keys below TreeState.Cursor in a tree, and the others flat.
+	Converting
+	// Tree stores each version under its folder and its name.
+	Tree
+)
+
+// TreeState is what the row of a bucket says of its tree.
+type TreeState struct {
+	Stage      TreeStage
+	Cursor     string
+	LastNumber uint64 // the last folder number or change number that was given
+}
+
+// Holds reports whether the versions of a key are in the tree.
+func (t TreeState) Holds(key string) bool {
+	return t.Stage == Tree || t.Stage == Converting && key < t.Cursor
+}
+
+func (t TreeState) toPB() *indexpb.TreeState {
+	if t.Stage == Flat {
+		return nil
+	}
+	return &indexpb.TreeState{Stage: uint32(t.Stage), Cursor: []byte(t.Cursor), LastNumber: t.LastNumber}
+}
+
+func treeStateFromPB(m *indexpb.TreeState) TreeState {
+	return TreeState{Stage: TreeStage(m.GetStage()), Cursor: string(m.GetCursor()), LastNumber: m.GetLastNumber()}
+}
+
 // BucketState is the row of a bucket.
 type BucketState struct {
 	Seq uint64 // the last that was given
 	BucketRules
 	Notifies  bool  // there is a Notification
 	FileLocks int64 // how many are stored
+	Tree      TreeState
 	BucketStats
 }
 
@@ -71,7 +107,8 @@ type BucketState struct {
 func BucketFromPB(m *indexpb.Bucket) BucketState {
 	return BucketState{
 		Seq: m.GetNextSeq(), BucketRules: BucketRules{Versioning(m.GetVersioning()), LockRuleFromPB(m.GetLock())},
-		Notifies: m.GetNotifies(), FileLocks: m.GetFileLocks(), BucketStats: BucketStats{
+		Notifies: m.GetNotifies(), FileLocks: m.GetFileLocks(), Tree: treeStateFromPB(m.GetTree()),
+		BucketStats: BucketStats{
 			Objects: m.GetObjects(), Versions: m.GetVersions(), Bytes: m.GetBytes(),
 			Uploads: m.GetUploads(), UploadBytes: m.GetUploadBytes(),
 			Items: m.GetItems(), ItemBytes: m.GetItemBytes(), Sealed: m.GetSealed(),
@@ -85,6 +122,7 @@ func (s *BucketState) ToPB() *indexpb.Bucket {
 		NextSeq: s.Seq, Objects: s.Objects, Versions: s.Versions, Bytes: s.Bytes, Uploads: s.Uploads,
 		UploadBytes: s.UploadBytes, Items: s.Items, ItemBytes: s.ItemBytes, FileLocks: s.FileLocks,
 		Sealed: s.Sealed, Versioning: uint32(s.Versioning), Lock: LockRuleToPB(s.Lock), Notifies: s.Notifies,
+		Tree: s.Tree.toPB(),
 	}
 }
 

@@ -73,6 +73,8 @@ const (
 	OldLayout
 	// FileLocked: somebody holds a file lock that forbids the change (WebDAV: 423).
 	FileLocked
+	// NotAtomic: one command cannot do this to a tree. Do it in smaller steps, such as file by file.
+	NotAtomic
 )
 
 var codeNames = [...]string{
@@ -82,7 +84,7 @@ var codeNames = [...]string{
 	NotEmpty:     "not empty", QuotaExceeded: "quota exceeded", Locked: "locked",
 	NoObjectLock: "no object lock", StateConflict: "state conflict", IsDeleteMarker: "is a delete marker",
 	Invalid:  "invalid",
-	OldBasis: "old basis", OldLayout: "old layout", FileLocked: "file locked",
+	OldBasis: "old basis", OldLayout: "old layout", FileLocked: "file locked", NotAtomic: "not atomic",
 }
 
 // String is the name that logs and tests show.

@@ -82,7 +82,7 @@ func (x Release_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Release_Kind.Descriptor instead.
 func (Release_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{21, 0}
+	return file_index_proto_rawDescGZIP(), []int{25, 0}
 }
 
 type Machine struct {
@@ -208,6 +208,7 @@ type Bucket struct {
 	Items         int64                  `protobuf:"varint,11,opt,name=items,proto3" json:"items,omitempty"`
 	ItemBytes     int64                  `protobuf:"varint,12,opt,name=item_bytes,json=itemBytes,proto3" json:"item_bytes,omitempty"`
 	FileLocks     int64                  `protobuf:"varint,13,opt,name=file_locks,json=fileLocks,proto3" json:"file_locks,omitempty"` // rows of FileLock
+	Tree          *TreeState             `protobuf:"bytes,14,opt,name=tree,proto3" json:"tree,omitempty"`                             // absent: the bucket is flat. Needs format 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -333,6 +334,336 @@ func (x *Bucket) GetFileLocks() int64 {
 	return 0
 }
 
+func (x *Bucket) GetTree() *TreeState {
+	if x != nil {
+		return x.Tree
+	}
+	return nil
+}
+
+type TreeState struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Stage         uint32                 `protobuf:"varint,1,opt,name=stage,proto3" json:"stage,omitempty"`                             // 1 being converted, 2 a tree
+	Cursor        []byte                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`                            // while it is converted: the keys below it are in the tree
+	LastNumber    uint64                 `protobuf:"varint,3,opt,name=last_number,json=lastNumber,proto3" json:"last_number,omitempty"` // the last folder number or change number that was given
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TreeState) Reset() {
+	*x = TreeState{}
+	mi := &file_index_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TreeState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TreeState) ProtoMessage() {}
+
+func (x *TreeState) ProtoReflect() protoreflect.Message {
+	mi := &file_index_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TreeState.ProtoReflect.Descriptor instead.
+func (*TreeState) Descriptor() ([]byte, []int) {
+	return file_index_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *TreeState) GetStage() uint32 {
+	if x != nil {
+		return x.Stage
+	}
+	return 0
+}
+
+func (x *TreeState) GetCursor() []byte {
+	if x != nil {
+		return x.Cursor
+	}
+	return nil
+}
+
+func (x *TreeState) GetLastNumber() uint64 {
+	if x != nil {
+		return x.LastNumber
+	}
+	return 0
+}
+
+// Folder is a folder of a tree. Its usage counts the heads at any depth, but for those in deleted subfolders.
+type Folder struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Parent        uint64                 `protobuf:"varint,1,opt,name=parent,proto3" json:"parent,omitempty"`
+	Name          []byte                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`         // with its slash
+	Id            uint64                 `protobuf:"fixed64,3,opt,name=id,proto3" json:"id,omitempty"`           // of its Node; 0: it has never had a head below it
+	Deletion      *Record                `protobuf:"bytes,4,opt,name=deletion,proto3" json:"deletion,omitempty"` // the delete marker that all heads below it show; absent: it is not deleted
+	Objects       int64                  `protobuf:"varint,5,opt,name=objects,proto3" json:"objects,omitempty"`
+	Bytes         int64                  `protobuf:"varint,6,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Changed       uint64                 `protobuf:"varint,7,opt,name=changed,proto3" json:"changed,omitempty"` // the number of the last change of a head below it
+	Rows          int64                  `protobuf:"varint,8,opt,name=rows,proto3" json:"rows,omitempty"`       // versions and subfolders directly in it
+	Longest       uint32                 `protobuf:"varint,9,opt,name=longest,proto3" json:"longest,omitempty"` // no key below it is longer than its path and so many bytes
+	Number        uint64                 `protobuf:"varint,10,opt,name=number,proto3" json:"number,omitempty"`  // only in an export
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Folder) Reset() {
+	*x = Folder{}
+	mi := &file_index_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Folder) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Folder) ProtoMessage() {}
+
+func (x *Folder) ProtoReflect() protoreflect.Message {
+	mi := &file_index_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Folder.ProtoReflect.Descriptor instead.
+func (*Folder) Descriptor() ([]byte, []int) {
+	return file_index_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Folder) GetParent() uint64 {
+	if x != nil {
+		return x.Parent
+	}
+	return 0
+}
+
+func (x *Folder) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *Folder) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Folder) GetDeletion() *Record {
+	if x != nil {
+		return x.Deletion
+	}
+	return nil
+}
+
+func (x *Folder) GetObjects() int64 {
+	if x != nil {
+		return x.Objects
+	}
+	return 0
+}
+
+func (x *Folder) GetBytes() int64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *Folder) GetChanged() uint64 {
+	if x != nil {
+		return x.Changed
+	}
+	return 0
+}
+
+func (x *Folder) GetRows() int64 {
+	if x != nil {
+		return x.Rows
+	}
+	return 0
+}
+
+func (x *Folder) GetLongest() uint32 {
+	if x != nil {
+		return x.Longest
+	}
+	return 0
+}
+
+func (x *Folder) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+// Node tells where the file or the folder with an id is.
+type Node struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Folder        uint64                 `protobuf:"varint,1,opt,name=folder,proto3" json:"folder,omitempty"` // that holds the file, or the folder itself
+	IsFolder      bool                   `protobuf:"varint,2,opt,name=is_folder,json=isFolder,proto3" json:"is_folder,omitempty"`
+	Name          []byte                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`          // of the file
+	Versions      int64                  `protobuf:"varint,4,opt,name=versions,proto3" json:"versions,omitempty"` // of the file, without delete markers
+	Deletion      uint64                 `protobuf:"varint,5,opt,name=deletion,proto3" json:"deletion,omitempty"` // of the file: the seq of its Deletion; 0: it has a head
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Node) Reset() {
+	*x = Node{}
+	mi := &file_index_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Node) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Node) ProtoMessage() {}
+
+func (x *Node) ProtoReflect() protoreflect.Message {
+	mi := &file_index_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Node.ProtoReflect.Descriptor instead.
+func (*Node) Descriptor() ([]byte, []int) {
+	return file_index_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Node) GetFolder() uint64 {
+	if x != nil {
+		return x.Folder
+	}
+	return 0
+}
+
+func (x *Node) GetIsFolder() bool {
+	if x != nil {
+		return x.IsFolder
+	}
+	return false
+}
+
+func (x *Node) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *Node) GetVersions() int64 {
+	if x != nil {
+		return x.Versions
+	}
+	return 0
+}
+
+func (x *Node) GetDeletion() uint64 {
+	if x != nil {
+		return x.Deletion
+	}
+	return 0
+}
+
+// Deletion is an entry of the trash.
+type Deletion struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          uint64                 `protobuf:"fixed64,1,opt,name=node,proto3" json:"node,omitempty"`
+	Time          int64                  `protobuf:"varint,2,opt,name=time,proto3" json:"time,omitempty"` // milliseconds since 1970
+	Author        []byte                 `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
+	Size          int64                  `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"` // of a file
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Deletion) Reset() {
+	*x = Deletion{}
+	mi := &file_index_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Deletion) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Deletion) ProtoMessage() {}
+
+func (x *Deletion) ProtoReflect() protoreflect.Message {
+	mi := &file_index_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Deletion.ProtoReflect.Descriptor instead.
+func (*Deletion) Descriptor() ([]byte, []int) {
+	return file_index_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Deletion) GetNode() uint64 {
+	if x != nil {
+		return x.Node
+	}
+	return 0
+}
+
+func (x *Deletion) GetTime() int64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+func (x *Deletion) GetAuthor() []byte {
+	if x != nil {
+		return x.Author
+	}
+	return nil
+}
+
+func (x *Deletion) GetSize() int64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
 // Notification is whom a bucket tells of what.
 type Notification struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -346,7 +677,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_index_proto_msgTypes[2]
+	mi := &file_index_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -358,7 +689,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[2]
+	mi := &file_index_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -371,7 +702,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{2}
+	return file_index_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Notification) GetBucketName() []byte {
@@ -416,7 +747,7 @@ type NotificationRule struct {
 
 func (x *NotificationRule) Reset() {
 	*x = NotificationRule{}
-	mi := &file_index_proto_msgTypes[3]
+	mi := &file_index_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -428,7 +759,7 @@ func (x *NotificationRule) String() string {
 func (*NotificationRule) ProtoMessage() {}
 
 func (x *NotificationRule) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[3]
+	mi := &file_index_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -441,7 +772,7 @@ func (x *NotificationRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotificationRule.ProtoReflect.Descriptor instead.
 func (*NotificationRule) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{3}
+	return file_index_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *NotificationRule) GetId() []byte {
@@ -500,7 +831,7 @@ type Outbox struct {
 
 func (x *Outbox) Reset() {
 	*x = Outbox{}
-	mi := &file_index_proto_msgTypes[4]
+	mi := &file_index_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -512,7 +843,7 @@ func (x *Outbox) String() string {
 func (*Outbox) ProtoMessage() {}
 
 func (x *Outbox) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[4]
+	mi := &file_index_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -525,7 +856,7 @@ func (x *Outbox) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outbox.ProtoReflect.Descriptor instead.
 func (*Outbox) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{4}
+	return file_index_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Outbox) GetWaiting() uint64 {
@@ -579,7 +910,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_index_proto_msgTypes[5]
+	mi := &file_index_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -591,7 +922,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[5]
+	mi := &file_index_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -604,7 +935,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{5}
+	return file_index_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Event) GetName() []byte {
@@ -670,7 +1001,7 @@ type Origin struct {
 
 func (x *Origin) Reset() {
 	*x = Origin{}
-	mi := &file_index_proto_msgTypes[6]
+	mi := &file_index_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -682,7 +1013,7 @@ func (x *Origin) String() string {
 func (*Origin) ProtoMessage() {}
 
 func (x *Origin) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[6]
+	mi := &file_index_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -695,7 +1026,7 @@ func (x *Origin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Origin.ProtoReflect.Descriptor instead.
 func (*Origin) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{6}
+	return file_index_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Origin) GetTime() int64 {
@@ -745,7 +1076,7 @@ type LockRule struct {
 
 func (x *LockRule) Reset() {
 	*x = LockRule{}
-	mi := &file_index_proto_msgTypes[7]
+	mi := &file_index_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -757,7 +1088,7 @@ func (x *LockRule) String() string {
 func (*LockRule) ProtoMessage() {}
 
 func (x *LockRule) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[7]
+	mi := &file_index_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -770,7 +1101,7 @@ func (x *LockRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRule.ProtoReflect.Descriptor instead.
 func (*LockRule) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{7}
+	return file_index_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *LockRule) GetMode() uint32 {
@@ -806,7 +1137,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_index_proto_msgTypes[8]
+	mi := &file_index_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -818,7 +1149,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[8]
+	mi := &file_index_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -831,7 +1162,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{8}
+	return file_index_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Lock) GetMode() uint32 {
@@ -867,7 +1198,7 @@ type Checksum struct {
 
 func (x *Checksum) Reset() {
 	*x = Checksum{}
-	mi := &file_index_proto_msgTypes[9]
+	mi := &file_index_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -879,7 +1210,7 @@ func (x *Checksum) String() string {
 func (*Checksum) ProtoMessage() {}
 
 func (x *Checksum) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[9]
+	mi := &file_index_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -892,7 +1223,7 @@ func (x *Checksum) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checksum.ProtoReflect.Descriptor instead.
 func (*Checksum) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{9}
+	return file_index_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Checksum) GetAlgorithm() uint32 {
@@ -944,13 +1275,21 @@ type Record struct {
 	Lock          *Lock                  `protobuf:"bytes,15,opt,name=lock,proto3" json:"lock,omitempty"`                                         // absent: none
 	PropertyBytes int64                  `protobuf:"varint,16,opt,name=property_bytes,json=propertyBytes,proto3" json:"property_bytes,omitempty"` // of Meta.properties, as far as they count in the bucket's bytes. Needs format 5
 	ImportedAt    int64                  `protobuf:"varint,17,opt,name=imported_at,json=importedAt,proto3" json:"imported_at,omitempty"`          // when a migration wrote it; modified is then the source's date. 0: a client did. Needs format 5
+	// The rest is in trees only.
+	File          uint64 `protobuf:"fixed64,18,opt,name=file,proto3" json:"file,omitempty"`                              // the id of the file; of a delete marker: of the file that it deleted, if any
+	Author        []byte `protobuf:"bytes,19,opt,name=author,proto3" json:"author,omitempty"`                            // Origin.principal of the write
+	ContentKey    []byte `protobuf:"bytes,20,opt,name=content_key,json=contentKey,proto3" json:"content_key,omitempty"`  // the key under which its payload and parts are stored, and to which its envelope is bound
+	ContentSeq    uint64 `protobuf:"varint,21,opt,name=content_seq,json=contentSeq,proto3" json:"content_seq,omitempty"` // the seq under which its payload is stored; 0: its own
+	MovedAt       int64  `protobuf:"varint,22,opt,name=moved_at,json=movedAt,proto3" json:"moved_at,omitempty"`          // when it was moved onto older versions, in milliseconds since 1970
+	Folder        uint64 `protobuf:"varint,23,opt,name=folder,proto3" json:"folder,omitempty"`                           // of a subfolder's entry: its number. In an export: the folder that holds the version
+	Virtual       bool   `protobuf:"varint,24,opt,name=virtual,proto3" json:"virtual,omitempty"`                         // never stored: the delete marker is that of a deleted folder
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_index_proto_msgTypes[10]
+	mi := &file_index_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -962,7 +1301,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[10]
+	mi := &file_index_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -975,7 +1314,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{10}
+	return file_index_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Record) GetSeq() uint64 {
@@ -1097,6 +1436,55 @@ func (x *Record) GetImportedAt() int64 {
 	return 0
 }
 
+func (x *Record) GetFile() uint64 {
+	if x != nil {
+		return x.File
+	}
+	return 0
+}
+
+func (x *Record) GetAuthor() []byte {
+	if x != nil {
+		return x.Author
+	}
+	return nil
+}
+
+func (x *Record) GetContentKey() []byte {
+	if x != nil {
+		return x.ContentKey
+	}
+	return nil
+}
+
+func (x *Record) GetContentSeq() uint64 {
+	if x != nil {
+		return x.ContentSeq
+	}
+	return 0
+}
+
+func (x *Record) GetMovedAt() int64 {
+	if x != nil {
+		return x.MovedAt
+	}
+	return 0
+}
+
+func (x *Record) GetFolder() uint64 {
+	if x != nil {
+		return x.Folder
+	}
+	return 0
+}
+
+func (x *Record) GetVirtual() bool {
+	if x != nil {
+		return x.Virtual
+	}
+	return false
+}
+
 type Pair struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          []byte                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1107,7 +1495,7 @@ type Pair struct {
 
 func (x *Pair) Reset() {
 	*x = Pair{}
-	mi := &file_index_proto_msgTypes[11]
+	mi := &file_index_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1119,7 +1507,7 @@ func (x *Pair) String() string {
 func (*Pair) ProtoMessage() {}
 
 func (x *Pair) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[11]
+	mi := &file_index_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1132,7 +1520,7 @@ func (x *Pair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pair.ProtoReflect.Descriptor instead.
 func (*Pair) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{11}
+	return file_index_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Pair) GetName() []byte {
@@ -1165,7 +1553,7 @@ type Meta struct {
 
 func (x *Meta) Reset() {
 	*x = Meta{}
-	mi := &file_index_proto_msgTypes[12]
+	mi := &file_index_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1177,7 +1565,7 @@ func (x *Meta) String() string {
 func (*Meta) ProtoMessage() {}
 
 func (x *Meta) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[12]
+	mi := &file_index_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1190,7 +1578,7 @@ func (x *Meta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Meta.ProtoReflect.Descriptor instead.
 func (*Meta) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{12}
+	return file_index_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Meta) GetHeaders() []*Pair {
@@ -1261,7 +1649,7 @@ type Extent struct {
 
 func (x *Extent) Reset() {
 	*x = Extent{}
-	mi := &file_index_proto_msgTypes[13]
+	mi := &file_index_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1273,7 +1661,7 @@ func (x *Extent) String() string {
 func (*Extent) ProtoMessage() {}
 
 func (x *Extent) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[13]
+	mi := &file_index_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1286,7 +1674,7 @@ func (x *Extent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Extent.ProtoReflect.Descriptor instead.
 func (*Extent) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{13}
+	return file_index_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Extent) GetHash() []byte {
@@ -1331,7 +1719,7 @@ type PartRef struct {
 
 func (x *PartRef) Reset() {
 	*x = PartRef{}
-	mi := &file_index_proto_msgTypes[14]
+	mi := &file_index_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1343,7 +1731,7 @@ func (x *PartRef) String() string {
 func (*PartRef) ProtoMessage() {}
 
 func (x *PartRef) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[14]
+	mi := &file_index_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1356,7 +1744,7 @@ func (x *PartRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartRef.ProtoReflect.Descriptor instead.
 func (*PartRef) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{14}
+	return file_index_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PartRef) GetNumber() uint32 {
@@ -1413,7 +1801,7 @@ type Payload struct {
 
 func (x *Payload) Reset() {
 	*x = Payload{}
-	mi := &file_index_proto_msgTypes[15]
+	mi := &file_index_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1425,7 +1813,7 @@ func (x *Payload) String() string {
 func (*Payload) ProtoMessage() {}
 
 func (x *Payload) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[15]
+	mi := &file_index_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1438,7 +1826,7 @@ func (x *Payload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Payload.ProtoReflect.Descriptor instead.
 func (*Payload) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{15}
+	return file_index_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Payload) GetInline() []byte {
@@ -1481,7 +1869,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_index_proto_msgTypes[16]
+	mi := &file_index_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1493,7 +1881,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[16]
+	mi := &file_index_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1506,7 +1894,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{16}
+	return file_index_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Run) GetSalt() []byte {
@@ -1545,7 +1933,7 @@ type Upload struct {
 
 func (x *Upload) Reset() {
 	*x = Upload{}
-	mi := &file_index_proto_msgTypes[17]
+	mi := &file_index_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1557,7 +1945,7 @@ func (x *Upload) String() string {
 func (*Upload) ProtoMessage() {}
 
 func (x *Upload) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[17]
+	mi := &file_index_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1570,7 +1958,7 @@ func (x *Upload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upload.ProtoReflect.Descriptor instead.
 func (*Upload) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{17}
+	return file_index_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Upload) GetInitiated() int64 {
@@ -1636,7 +2024,7 @@ type Part struct {
 
 func (x *Part) Reset() {
 	*x = Part{}
-	mi := &file_index_proto_msgTypes[18]
+	mi := &file_index_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1648,7 +2036,7 @@ func (x *Part) String() string {
 func (*Part) ProtoMessage() {}
 
 func (x *Part) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[18]
+	mi := &file_index_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1661,7 +2049,7 @@ func (x *Part) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Part.ProtoReflect.Descriptor instead.
 func (*Part) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{18}
+	return file_index_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Part) GetSeq() uint64 {
@@ -1719,7 +2107,7 @@ type Reference struct {
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_index_proto_msgTypes[19]
+	mi := &file_index_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1731,7 +2119,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[19]
+	mi := &file_index_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1744,7 +2132,7 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{19}
+	return file_index_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Reference) GetCount() uint64 {
@@ -1793,7 +2181,7 @@ type Garbage struct {
 
 func (x *Garbage) Reset() {
 	*x = Garbage{}
-	mi := &file_index_proto_msgTypes[20]
+	mi := &file_index_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1805,7 +2193,7 @@ func (x *Garbage) String() string {
 func (*Garbage) ProtoMessage() {}
 
 func (x *Garbage) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[20]
+	mi := &file_index_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1818,7 +2206,7 @@ func (x *Garbage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Garbage.ProtoReflect.Descriptor instead.
 func (*Garbage) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{20}
+	return file_index_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Garbage) GetSize() uint32 {
@@ -1856,7 +2244,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_index_proto_msgTypes[21]
+	mi := &file_index_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1868,7 +2256,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[21]
+	mi := &file_index_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1881,7 +2269,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{21}
+	return file_index_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Release) GetKind() Release_Kind {
@@ -1938,7 +2326,7 @@ type Condition struct {
 
 func (x *Condition) Reset() {
 	*x = Condition{}
-	mi := &file_index_proto_msgTypes[22]
+	mi := &file_index_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1950,7 +2338,7 @@ func (x *Condition) String() string {
 func (*Condition) ProtoMessage() {}
 
 func (x *Condition) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[22]
+	mi := &file_index_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1963,7 +2351,7 @@ func (x *Condition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Condition.ProtoReflect.Descriptor instead.
 func (*Condition) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{22}
+	return file_index_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Condition) GetIfMatch() [][]byte {
@@ -2004,7 +2392,7 @@ type Limits struct {
 
 func (x *Limits) Reset() {
 	*x = Limits{}
-	mi := &file_index_proto_msgTypes[23]
+	mi := &file_index_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2016,7 +2404,7 @@ func (x *Limits) String() string {
 func (*Limits) ProtoMessage() {}
 
 func (x *Limits) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[23]
+	mi := &file_index_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2029,7 +2417,7 @@ func (x *Limits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limits.ProtoReflect.Descriptor instead.
 func (*Limits) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{23}
+	return file_index_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Limits) GetBytes() int64 {
@@ -2064,7 +2452,7 @@ type Put struct {
 
 func (x *Put) Reset() {
 	*x = Put{}
-	mi := &file_index_proto_msgTypes[24]
+	mi := &file_index_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2076,7 +2464,7 @@ func (x *Put) String() string {
 func (*Put) ProtoMessage() {}
 
 func (x *Put) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[24]
+	mi := &file_index_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2089,7 +2477,7 @@ func (x *Put) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Put.ProtoReflect.Descriptor instead.
 func (*Put) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{24}
+	return file_index_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Put) GetBucket() uint64 {
@@ -2179,7 +2567,7 @@ type Delete struct {
 
 func (x *Delete) Reset() {
 	*x = Delete{}
-	mi := &file_index_proto_msgTypes[25]
+	mi := &file_index_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2191,7 +2579,7 @@ func (x *Delete) String() string {
 func (*Delete) ProtoMessage() {}
 
 func (x *Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[25]
+	mi := &file_index_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2204,7 +2592,7 @@ func (x *Delete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delete.ProtoReflect.Descriptor instead.
 func (*Delete) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{25}
+	return file_index_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Delete) GetBucket() uint64 {
@@ -2280,7 +2668,7 @@ type DeleteMany struct {
 
 func (x *DeleteMany) Reset() {
 	*x = DeleteMany{}
-	mi := &file_index_proto_msgTypes[26]
+	mi := &file_index_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2292,7 +2680,7 @@ func (x *DeleteMany) String() string {
 func (*DeleteMany) ProtoMessage() {}
 
 func (x *DeleteMany) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[26]
+	mi := &file_index_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2305,7 +2693,7 @@ func (x *DeleteMany) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMany.ProtoReflect.Descriptor instead.
 func (*DeleteMany) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{26}
+	return file_index_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *DeleteMany) GetBucket() uint64 {
@@ -2338,7 +2726,7 @@ type ChangeMany struct {
 
 func (x *ChangeMany) Reset() {
 	*x = ChangeMany{}
-	mi := &file_index_proto_msgTypes[27]
+	mi := &file_index_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2350,7 +2738,7 @@ func (x *ChangeMany) String() string {
 func (*ChangeMany) ProtoMessage() {}
 
 func (x *ChangeMany) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[27]
+	mi := &file_index_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2363,7 +2751,7 @@ func (x *ChangeMany) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMany.ProtoReflect.Descriptor instead.
 func (*ChangeMany) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{27}
+	return file_index_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ChangeMany) GetBucket() uint64 {
@@ -2427,7 +2815,7 @@ type CreateUpload struct {
 
 func (x *CreateUpload) Reset() {
 	*x = CreateUpload{}
-	mi := &file_index_proto_msgTypes[28]
+	mi := &file_index_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2439,7 +2827,7 @@ func (x *CreateUpload) String() string {
 func (*CreateUpload) ProtoMessage() {}
 
 func (x *CreateUpload) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[28]
+	mi := &file_index_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2452,7 +2840,7 @@ func (x *CreateUpload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateUpload.ProtoReflect.Descriptor instead.
 func (*CreateUpload) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{28}
+	return file_index_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *CreateUpload) GetBucket() uint64 {
@@ -2501,7 +2889,7 @@ type PutPart struct {
 
 func (x *PutPart) Reset() {
 	*x = PutPart{}
-	mi := &file_index_proto_msgTypes[29]
+	mi := &file_index_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2513,7 +2901,7 @@ func (x *PutPart) String() string {
 func (*PutPart) ProtoMessage() {}
 
 func (x *PutPart) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[29]
+	mi := &file_index_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2526,7 +2914,7 @@ func (x *PutPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPart.ProtoReflect.Descriptor instead.
 func (*PutPart) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{29}
+	return file_index_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *PutPart) GetBucket() uint64 {
@@ -2615,7 +3003,7 @@ type CompleteUpload struct {
 
 func (x *CompleteUpload) Reset() {
 	*x = CompleteUpload{}
-	mi := &file_index_proto_msgTypes[30]
+	mi := &file_index_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2627,7 +3015,7 @@ func (x *CompleteUpload) String() string {
 func (*CompleteUpload) ProtoMessage() {}
 
 func (x *CompleteUpload) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[30]
+	mi := &file_index_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2640,7 +3028,7 @@ func (x *CompleteUpload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompleteUpload.ProtoReflect.Descriptor instead.
 func (*CompleteUpload) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{30}
+	return file_index_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CompleteUpload) GetBucket() uint64 {
@@ -2710,7 +3098,7 @@ type AbortUpload struct {
 
 func (x *AbortUpload) Reset() {
 	*x = AbortUpload{}
-	mi := &file_index_proto_msgTypes[31]
+	mi := &file_index_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2722,7 +3110,7 @@ func (x *AbortUpload) String() string {
 func (*AbortUpload) ProtoMessage() {}
 
 func (x *AbortUpload) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[31]
+	mi := &file_index_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2735,7 +3123,7 @@ func (x *AbortUpload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortUpload.ProtoReflect.Descriptor instead.
 func (*AbortUpload) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{31}
+	return file_index_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AbortUpload) GetBucket() uint64 {
@@ -2768,7 +3156,7 @@ type SealBucket struct {
 
 func (x *SealBucket) Reset() {
 	*x = SealBucket{}
-	mi := &file_index_proto_msgTypes[32]
+	mi := &file_index_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2780,7 +3168,7 @@ func (x *SealBucket) String() string {
 func (*SealBucket) ProtoMessage() {}
 
 func (x *SealBucket) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[32]
+	mi := &file_index_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2793,7 +3181,7 @@ func (x *SealBucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealBucket.ProtoReflect.Descriptor instead.
 func (*SealBucket) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{32}
+	return file_index_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SealBucket) GetBucket() uint64 {
@@ -2813,7 +3201,7 @@ type ReleaseSome struct {
 
 func (x *ReleaseSome) Reset() {
 	*x = ReleaseSome{}
-	mi := &file_index_proto_msgTypes[33]
+	mi := &file_index_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2825,7 +3213,7 @@ func (x *ReleaseSome) String() string {
 func (*ReleaseSome) ProtoMessage() {}
 
 func (x *ReleaseSome) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[33]
+	mi := &file_index_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2838,7 +3226,7 @@ func (x *ReleaseSome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseSome.ProtoReflect.Descriptor instead.
 func (*ReleaseSome) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{33}
+	return file_index_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ReleaseSome) GetMax() uint32 {
@@ -2865,7 +3253,7 @@ type Address struct {
 
 func (x *Address) Reset() {
 	*x = Address{}
-	mi := &file_index_proto_msgTypes[34]
+	mi := &file_index_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2877,7 +3265,7 @@ func (x *Address) String() string {
 func (*Address) ProtoMessage() {}
 
 func (x *Address) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[34]
+	mi := &file_index_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2890,7 +3278,7 @@ func (x *Address) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Address.ProtoReflect.Descriptor instead.
 func (*Address) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{34}
+	return file_index_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Address) GetBucket() uint64 {
@@ -2917,7 +3305,7 @@ type Condemn struct {
 
 func (x *Condemn) Reset() {
 	*x = Condemn{}
-	mi := &file_index_proto_msgTypes[35]
+	mi := &file_index_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2929,7 +3317,7 @@ func (x *Condemn) String() string {
 func (*Condemn) ProtoMessage() {}
 
 func (x *Condemn) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[35]
+	mi := &file_index_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2942,7 +3330,7 @@ func (x *Condemn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Condemn.ProtoReflect.Descriptor instead.
 func (*Condemn) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{35}
+	return file_index_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Condemn) GetBlocks() []*Address {
@@ -2969,7 +3357,7 @@ type Deleted struct {
 
 func (x *Deleted) Reset() {
 	*x = Deleted{}
-	mi := &file_index_proto_msgTypes[36]
+	mi := &file_index_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2981,7 +3369,7 @@ func (x *Deleted) String() string {
 func (*Deleted) ProtoMessage() {}
 
 func (x *Deleted) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[36]
+	mi := &file_index_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2994,7 +3382,7 @@ func (x *Deleted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deleted.ProtoReflect.Descriptor instead.
 func (*Deleted) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{36}
+	return file_index_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Deleted) GetBlocks() []*Address {
@@ -3021,7 +3409,7 @@ type SetVersioning struct {
 
 func (x *SetVersioning) Reset() {
 	*x = SetVersioning{}
-	mi := &file_index_proto_msgTypes[37]
+	mi := &file_index_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3033,7 +3421,7 @@ func (x *SetVersioning) String() string {
 func (*SetVersioning) ProtoMessage() {}
 
 func (x *SetVersioning) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[37]
+	mi := &file_index_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3046,7 +3434,7 @@ func (x *SetVersioning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVersioning.ProtoReflect.Descriptor instead.
 func (*SetVersioning) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{37}
+	return file_index_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SetVersioning) GetBucket() uint64 {
@@ -3074,7 +3462,7 @@ type SetLockRule struct {
 
 func (x *SetLockRule) Reset() {
 	*x = SetLockRule{}
-	mi := &file_index_proto_msgTypes[38]
+	mi := &file_index_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3086,7 +3474,7 @@ func (x *SetLockRule) String() string {
 func (*SetLockRule) ProtoMessage() {}
 
 func (x *SetLockRule) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[38]
+	mi := &file_index_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3099,7 +3487,7 @@ func (x *SetLockRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLockRule.ProtoReflect.Descriptor instead.
 func (*SetLockRule) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{38}
+	return file_index_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SetLockRule) GetBucket() uint64 {
@@ -3135,7 +3523,7 @@ type SetTags struct {
 
 func (x *SetTags) Reset() {
 	*x = SetTags{}
-	mi := &file_index_proto_msgTypes[39]
+	mi := &file_index_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3147,7 +3535,7 @@ func (x *SetTags) String() string {
 func (*SetTags) ProtoMessage() {}
 
 func (x *SetTags) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[39]
+	mi := &file_index_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3160,7 +3548,7 @@ func (x *SetTags) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetTags.ProtoReflect.Descriptor instead.
 func (*SetTags) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{39}
+	return file_index_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SetTags) GetBucket() uint64 {
@@ -3203,7 +3591,7 @@ type SetACL struct {
 
 func (x *SetACL) Reset() {
 	*x = SetACL{}
-	mi := &file_index_proto_msgTypes[40]
+	mi := &file_index_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3215,7 +3603,7 @@ func (x *SetACL) String() string {
 func (*SetACL) ProtoMessage() {}
 
 func (x *SetACL) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[40]
+	mi := &file_index_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3228,7 +3616,7 @@ func (x *SetACL) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetACL.ProtoReflect.Descriptor instead.
 func (*SetACL) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{40}
+	return file_index_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SetACL) GetBucket() uint64 {
@@ -3274,7 +3662,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_index_proto_msgTypes[41]
+	mi := &file_index_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3286,7 +3674,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[41]
+	mi := &file_index_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3299,7 +3687,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{41}
+	return file_index_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SetRetention) GetBucket() uint64 {
@@ -3363,7 +3751,7 @@ type SetHold struct {
 
 func (x *SetHold) Reset() {
 	*x = SetHold{}
-	mi := &file_index_proto_msgTypes[42]
+	mi := &file_index_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3375,7 +3763,7 @@ func (x *SetHold) String() string {
 func (*SetHold) ProtoMessage() {}
 
 func (x *SetHold) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[42]
+	mi := &file_index_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3388,7 +3776,7 @@ func (x *SetHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHold.ProtoReflect.Descriptor instead.
 func (*SetHold) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{42}
+	return file_index_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SetHold) GetBucket() uint64 {
@@ -3436,7 +3824,7 @@ type Expiry struct {
 
 func (x *Expiry) Reset() {
 	*x = Expiry{}
-	mi := &file_index_proto_msgTypes[43]
+	mi := &file_index_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3448,7 +3836,7 @@ func (x *Expiry) String() string {
 func (*Expiry) ProtoMessage() {}
 
 func (x *Expiry) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[43]
+	mi := &file_index_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3461,7 +3849,7 @@ func (x *Expiry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expiry.ProtoReflect.Descriptor instead.
 func (*Expiry) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{43}
+	return file_index_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Expiry) GetKey() []byte {
@@ -3532,7 +3920,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_index_proto_msgTypes[44]
+	mi := &file_index_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3544,7 +3932,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[44]
+	mi := &file_index_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3557,7 +3945,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{44}
+	return file_index_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Expire) GetBucket() uint64 {
@@ -3598,7 +3986,7 @@ type SetNotification struct {
 
 func (x *SetNotification) Reset() {
 	*x = SetNotification{}
-	mi := &file_index_proto_msgTypes[45]
+	mi := &file_index_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3610,7 +3998,7 @@ func (x *SetNotification) String() string {
 func (*SetNotification) ProtoMessage() {}
 
 func (x *SetNotification) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[45]
+	mi := &file_index_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3623,7 +4011,7 @@ func (x *SetNotification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotification.ProtoReflect.Descriptor instead.
 func (*SetNotification) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{45}
+	return file_index_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SetNotification) GetBucket() uint64 {
@@ -3652,7 +4040,7 @@ type Delivered struct {
 
 func (x *Delivered) Reset() {
 	*x = Delivered{}
-	mi := &file_index_proto_msgTypes[46]
+	mi := &file_index_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3664,7 +4052,7 @@ func (x *Delivered) String() string {
 func (*Delivered) ProtoMessage() {}
 
 func (x *Delivered) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[46]
+	mi := &file_index_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3677,7 +4065,7 @@ func (x *Delivered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivered.ProtoReflect.Descriptor instead.
 func (*Delivered) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{46}
+	return file_index_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Delivered) GetBucket() uint64 {
@@ -3715,13 +4103,14 @@ type BeginImport struct {
 	LastSeq       uint64                 `protobuf:"varint,2,opt,name=last_seq,json=lastSeq,proto3" json:"last_seq,omitempty"` // the highest of all versions that are to come
 	Versioning    uint32                 `protobuf:"varint,3,opt,name=versioning,proto3" json:"versioning,omitempty"`          // as in Bucket
 	Lock          *LockRule              `protobuf:"bytes,4,opt,name=lock,proto3" json:"lock,omitempty"`
+	LastNumber    uint64                 `protobuf:"varint,5,opt,name=last_number,json=lastNumber,proto3" json:"last_number,omitempty"` // as in TreeState; 0: the bucket stays flat. Needs format 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BeginImport) Reset() {
 	*x = BeginImport{}
-	mi := &file_index_proto_msgTypes[47]
+	mi := &file_index_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3733,7 +4122,7 @@ func (x *BeginImport) String() string {
 func (*BeginImport) ProtoMessage() {}
 
 func (x *BeginImport) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[47]
+	mi := &file_index_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3746,7 +4135,7 @@ func (x *BeginImport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginImport.ProtoReflect.Descriptor instead.
 func (*BeginImport) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{47}
+	return file_index_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *BeginImport) GetBucket() uint64 {
@@ -3777,6 +4166,443 @@ func (x *BeginImport) GetLock() *LockRule {
 	return nil
 }
 
+func (x *BeginImport) GetLastNumber() uint64 {
+	if x != nil {
+		return x.LastNumber
+	}
+	return 0
+}
+
+// ImportFolders makes the folders of a tree's backup, before its versions. Needs format 6.
+type ImportFolders struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bucket        uint64                 `protobuf:"varint,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Folders       []*Folder              `protobuf:"bytes,2,rep,name=folders,proto3" json:"folders,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportFolders) Reset() {
+	*x = ImportFolders{}
+	mi := &file_index_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportFolders) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportFolders) ProtoMessage() {}
+
+func (x *ImportFolders) ProtoReflect() protoreflect.Message {
+	mi := &file_index_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportFolders.ProtoReflect.Descriptor instead.
+func (*ImportFolders) Descriptor() ([]byte, []int) {
+	return file_index_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *ImportFolders) GetBucket() uint64 {
+	if x != nil {
+		return x.Bucket
+	}
+	return 0
+}
+
+func (x *ImportFolders) GetFolders() []*Folder {
+	if x != nil {
+		return x.Folders
+	}
+	return nil
+}
+
+// ConvertToTree moves the next keys of a flat bucket into its tree. Needs format 6.
+type ConvertToTree struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bucket        uint64                 `protobuf:"varint,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Max           uint32                 `protobuf:"varint,2,opt,name=max,proto3" json:"max,omitempty"` // versions, about
+	Random        uint64                 `protobuf:"fixed64,3,opt,name=random,proto3" json:"random,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConvertToTree) Reset() {
+	*x = ConvertToTree{}
+	mi := &file_index_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConvertToTree) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConvertToTree) ProtoMessage() {}
+
+func (x *ConvertToTree) ProtoReflect() protoreflect.Message {
+	mi := &file_index_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConvertToTree.ProtoReflect.Descriptor instead.
+func (*ConvertToTree) Descriptor() ([]byte, []int) {
+	return file_index_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *ConvertToTree) GetBucket() uint64 {
+	if x != nil {
+		return x.Bucket
+	}
+	return 0
+}
+
+func (x *ConvertToTree) GetMax() uint32 {
+	if x != nil {
+		return x.Max
+	}
+	return 0
+}
+
+func (x *ConvertToTree) GetRandom() uint64 {
+	if x != nil {
+		return x.Random
+	}
+	return 0
+}
+
+// Stamp is what a command on a tree gives to the delete markers and the ids that it makes.
+type Stamp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Time          int64                  `protobuf:"varint,1,opt,name=time,proto3" json:"time,omitempty"` // milliseconds since 1970
+	Now           int64                  `protobuf:"varint,2,opt,name=now,proto3" json:"now,omitempty"`   // what locks are held against
+	Random        uint64                 `protobuf:"fixed64,3,opt,name=random,proto3" json:"random,omitempty"`
+	Owner         []byte                 `protobuf:"bytes,4,opt,name=owner,proto3" json:"owner,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Stamp) Reset() {
+	*x = Stamp{}
+	mi := &file_index_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Stamp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Stamp) ProtoMessage() {}
+
+func (x *Stamp) ProtoReflect() protoreflect.Message {
+	mi := &file_index_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Stamp.ProtoReflect.Descriptor instead.
+func (*Stamp) Descriptor() ([]byte, []int) {
+	return file_index_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *Stamp) GetTime() int64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+func (x *Stamp) GetNow() int64 {
+	if x != nil {
+		return x.Now
+	}
+	return 0
+}
+
+func (x *Stamp) GetRandom() uint64 {
+	if x != nil {
+		return x.Random
+	}
+	return 0
+}
+
+func (x *Stamp) GetOwner() []byte {
+	if x != nil {
+		return x.Owner
+	}
+	return nil
+}
+
+// Move gives a file or a folder of a tree another path. Needs format 6.
+type Move struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bucket        uint64                 `protobuf:"varint,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	From          []byte                 `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
+	To            []byte                 `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
+	Replace       bool                   `protobuf:"varint,4,opt,name=replace,proto3" json:"replace,omitempty"`
+	Source        *Condition             `protobuf:"bytes,5,opt,name=source,proto3" json:"source,omitempty"` // with the lock tokens for both paths
+	Target        *Condition             `protobuf:"bytes,6,opt,name=target,proto3" json:"target,omitempty"`
+	Stamp         *Stamp                 `protobuf:"bytes,7,opt,name=stamp,proto3" json:"stamp,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Move) Reset() {
+	*x = Move{}
+	mi := &file_index_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Move) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Move) ProtoMessage() {}
+
+func (x *Move) ProtoReflect() protoreflect.Message {
+	mi := &file_index_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Move.ProtoReflect.Descriptor instead.
+func (*Move) Descriptor() ([]byte, []int) {
+	return file_index_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *Move) GetBucket() uint64 {
+	if x != nil {
+		return x.Bucket
+	}
+	return 0
+}
+
+func (x *Move) GetFrom() []byte {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *Move) GetTo() []byte {
+	if x != nil {
+		return x.To
+	}
+	return nil
+}
+
+func (x *Move) GetReplace() bool {
+	if x != nil {
+		return x.Replace
+	}
+	return false
+}
+
+func (x *Move) GetSource() *Condition {
+	if x != nil {
+		return x.Source
+	}
+	return nil
+}
+
+func (x *Move) GetTarget() *Condition {
+	if x != nil {
+		return x.Target
+	}
+	return nil
+}
+
+func (x *Move) GetStamp() *Stamp {
+	if x != nil {
+		return x.Stamp
+	}
+	return nil
+}
+
+// DeleteFolder moves a folder of a tree to the trash. Needs format 6.
+type DeleteFolder struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bucket        uint64                 `protobuf:"varint,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Path          []byte                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
+	LockTokens    [][]byte               `protobuf:"bytes,3,rep,name=lock_tokens,json=lockTokens,proto3" json:"lock_tokens,omitempty"`
+	Stamp         *Stamp                 `protobuf:"bytes,4,opt,name=stamp,proto3" json:"stamp,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteFolder) Reset() {
+	*x = DeleteFolder{}
+	mi := &file_index_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteFolder) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteFolder) ProtoMessage() {}
+
+func (x *DeleteFolder) ProtoReflect() protoreflect.Message {
+	mi := &file_index_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteFolder.ProtoReflect.Descriptor instead.
+func (*DeleteFolder) Descriptor() ([]byte, []int) {
+	return file_index_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *DeleteFolder) GetBucket() uint64 {
+	if x != nil {
+		return x.Bucket
+	}
+	return 0
+}
+
+func (x *DeleteFolder) GetPath() []byte {
+	if x != nil {
+		return x.Path
+	}
+	return nil
+}
+
+func (x *DeleteFolder) GetLockTokens() [][]byte {
+	if x != nil {
+		return x.LockTokens
+	}
+	return nil
+}
+
+func (x *DeleteFolder) GetStamp() *Stamp {
+	if x != nil {
+		return x.Stamp
+	}
+	return nil
+}
+
+// Undelete takes a file or a folder of a tree out of the trash. Needs format 6.
+type Undelete struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bucket        uint64                 `protobuf:"varint,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Deletion      uint64                 `protobuf:"varint,2,opt,name=deletion,proto3" json:"deletion,omitempty"` // its seq
+	From          []byte                 `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`          // the path that the trash shows
+	To            []byte                 `protobuf:"bytes,4,opt,name=to,proto3" json:"to,omitempty"`
+	LockTokens    [][]byte               `protobuf:"bytes,5,rep,name=lock_tokens,json=lockTokens,proto3" json:"lock_tokens,omitempty"`
+	Stamp         *Stamp                 `protobuf:"bytes,6,opt,name=stamp,proto3" json:"stamp,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Undelete) Reset() {
+	*x = Undelete{}
+	mi := &file_index_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Undelete) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Undelete) ProtoMessage() {}
+
+func (x *Undelete) ProtoReflect() protoreflect.Message {
+	mi := &file_index_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Undelete.ProtoReflect.Descriptor instead.
+func (*Undelete) Descriptor() ([]byte, []int) {
+	return file_index_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *Undelete) GetBucket() uint64 {
+	if x != nil {
+		return x.Bucket
+	}
+	return 0
+}
+
+func (x *Undelete) GetDeletion() uint64 {
+	if x != nil {
+		return x.Deletion
+	}
+	return 0
+}
+
+func (x *Undelete) GetFrom() []byte {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *Undelete) GetTo() []byte {
+	if x != nil {
+		return x.To
+	}
+	return nil
+}
+
+func (x *Undelete) GetLockTokens() [][]byte {
+	if x != nil {
+		return x.LockTokens
+	}
+	return nil
+}
+
+func (x *Undelete) GetStamp() *Stamp {
+	if x != nil {
+		return x.Stamp
+	}
+	return nil
+}
+
 type Import struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Bucket        uint64                 `protobuf:"varint,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
@@ -3789,7 +4615,7 @@ type Import struct {
 
 func (x *Import) Reset() {
 	*x = Import{}
-	mi := &file_index_proto_msgTypes[48]
+	mi := &file_index_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3801,7 +4627,7 @@ func (x *Import) String() string {
 func (*Import) ProtoMessage() {}
 
 func (x *Import) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[48]
+	mi := &file_index_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3814,7 +4640,7 @@ func (x *Import) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Import.ProtoReflect.Descriptor instead.
 func (*Import) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{48}
+	return file_index_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Import) GetBucket() uint64 {
@@ -3858,7 +4684,7 @@ type Imported struct {
 
 func (x *Imported) Reset() {
 	*x = Imported{}
-	mi := &file_index_proto_msgTypes[49]
+	mi := &file_index_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3870,7 +4696,7 @@ func (x *Imported) String() string {
 func (*Imported) ProtoMessage() {}
 
 func (x *Imported) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[49]
+	mi := &file_index_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3883,7 +4709,7 @@ func (x *Imported) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Imported.ProtoReflect.Descriptor instead.
 func (*Imported) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{49}
+	return file_index_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Imported) GetKey() []byte {
@@ -3930,7 +4756,7 @@ type FileLock struct {
 
 func (x *FileLock) Reset() {
 	*x = FileLock{}
-	mi := &file_index_proto_msgTypes[50]
+	mi := &file_index_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3942,7 +4768,7 @@ func (x *FileLock) String() string {
 func (*FileLock) ProtoMessage() {}
 
 func (x *FileLock) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[50]
+	mi := &file_index_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3955,7 +4781,7 @@ func (x *FileLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileLock.ProtoReflect.Descriptor instead.
 func (*FileLock) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{50}
+	return file_index_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *FileLock) GetToken() []byte {
@@ -4019,7 +4845,7 @@ type LockFile struct {
 
 func (x *LockFile) Reset() {
 	*x = LockFile{}
-	mi := &file_index_proto_msgTypes[51]
+	mi := &file_index_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4031,7 +4857,7 @@ func (x *LockFile) String() string {
 func (*LockFile) ProtoMessage() {}
 
 func (x *LockFile) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[51]
+	mi := &file_index_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4044,7 +4870,7 @@ func (x *LockFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockFile.ProtoReflect.Descriptor instead.
 func (*LockFile) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{51}
+	return file_index_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *LockFile) GetBucket() uint64 {
@@ -4085,7 +4911,7 @@ type UnlockFiles struct {
 
 func (x *UnlockFiles) Reset() {
 	*x = UnlockFiles{}
-	mi := &file_index_proto_msgTypes[52]
+	mi := &file_index_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4097,7 +4923,7 @@ func (x *UnlockFiles) String() string {
 func (*UnlockFiles) ProtoMessage() {}
 
 func (x *UnlockFiles) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[52]
+	mi := &file_index_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4110,7 +4936,7 @@ func (x *UnlockFiles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlockFiles.ProtoReflect.Descriptor instead.
 func (*UnlockFiles) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{52}
+	return file_index_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *UnlockFiles) GetBucket() uint64 {
@@ -4142,7 +4968,7 @@ type SetProperties struct {
 
 func (x *SetProperties) Reset() {
 	*x = SetProperties{}
-	mi := &file_index_proto_msgTypes[53]
+	mi := &file_index_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4154,7 +4980,7 @@ func (x *SetProperties) String() string {
 func (*SetProperties) ProtoMessage() {}
 
 func (x *SetProperties) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[53]
+	mi := &file_index_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4167,7 +4993,7 @@ func (x *SetProperties) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetProperties.ProtoReflect.Descriptor instead.
 func (*SetProperties) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{53}
+	return file_index_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *SetProperties) GetBucket() uint64 {
@@ -4230,7 +5056,7 @@ type Rewrap struct {
 
 func (x *Rewrap) Reset() {
 	*x = Rewrap{}
-	mi := &file_index_proto_msgTypes[54]
+	mi := &file_index_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4242,7 +5068,7 @@ func (x *Rewrap) String() string {
 func (*Rewrap) ProtoMessage() {}
 
 func (x *Rewrap) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[54]
+	mi := &file_index_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4255,7 +5081,7 @@ func (x *Rewrap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rewrap.ProtoReflect.Descriptor instead.
 func (*Rewrap) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{54}
+	return file_index_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Rewrap) GetBucket() uint64 {
@@ -4285,7 +5111,7 @@ type NewEnvelope struct {
 
 func (x *NewEnvelope) Reset() {
 	*x = NewEnvelope{}
-	mi := &file_index_proto_msgTypes[55]
+	mi := &file_index_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4297,7 +5123,7 @@ func (x *NewEnvelope) String() string {
 func (*NewEnvelope) ProtoMessage() {}
 
 func (x *NewEnvelope) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[55]
+	mi := &file_index_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4310,7 +5136,7 @@ func (x *NewEnvelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewEnvelope.ProtoReflect.Descriptor instead.
 func (*NewEnvelope) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{55}
+	return file_index_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *NewEnvelope) GetKey() []byte {
@@ -4382,6 +5208,11 @@ type Command struct {
 	//	*Command_Rewrap
 	//	*Command_Fence
 	//	*Command_RequireLayout
+	//	*Command_ConvertToTree
+	//	*Command_Move
+	//	*Command_DeleteFolder
+	//	*Command_Undelete
+	//	*Command_ImportFolders
 	//	*Command_Model
 	//	*Command_Sequence
 	Kind isCommand_Kind `protobuf_oneof:"kind"`
@@ -4393,7 +5224,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_index_proto_msgTypes[56]
+	mi := &file_index_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4405,7 +5236,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[56]
+	mi := &file_index_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4418,7 +5249,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{56}
+	return file_index_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Command) GetOrigin() *Origin {
@@ -4696,6 +5527,51 @@ func (x *Command) GetRequireLayout() *RequireLayout {
 	return nil
 }
 
+func (x *Command) GetConvertToTree() *ConvertToTree {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_ConvertToTree); ok {
+			return x.ConvertToTree
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetMove() *Move {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_Move); ok {
+			return x.Move
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetDeleteFolder() *DeleteFolder {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_DeleteFolder); ok {
+			return x.DeleteFolder
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetUndelete() *Undelete {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_Undelete); ok {
+			return x.Undelete
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetImportFolders() *ImportFolders {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_ImportFolders); ok {
+			return x.ImportFolders
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetModel() *ModelCommand {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_Model); ok {
@@ -4841,6 +5717,26 @@ type Command_RequireLayout struct {
 	RequireLayout *RequireLayout `protobuf:"bytes,31,opt,name=require_layout,json=requireLayout,proto3,oneof"`
 }
 
+type Command_ConvertToTree struct {
+	ConvertToTree *ConvertToTree `protobuf:"bytes,32,opt,name=convert_to_tree,json=convertToTree,proto3,oneof"`
+}
+
+type Command_Move struct {
+	Move *Move `protobuf:"bytes,33,opt,name=move,proto3,oneof"`
+}
+
+type Command_DeleteFolder struct {
+	DeleteFolder *DeleteFolder `protobuf:"bytes,34,opt,name=delete_folder,json=deleteFolder,proto3,oneof"`
+}
+
+type Command_Undelete struct {
+	Undelete *Undelete `protobuf:"bytes,35,opt,name=undelete,proto3,oneof"`
+}
+
+type Command_ImportFolders struct {
+	ImportFolders *ImportFolders `protobuf:"bytes,36,opt,name=import_folders,json=importFolders,proto3,oneof"`
+}
+
 type Command_Model struct {
 	Model *ModelCommand `protobuf:"bytes,40,opt,name=model,proto3,oneof"`
 }
@@ -4907,6 +5803,16 @@ func (*Command_Fence) isCommand_Kind() {}
 
 func (*Command_RequireLayout) isCommand_Kind() {}
 
+func (*Command_ConvertToTree) isCommand_Kind() {}
+
+func (*Command_Move) isCommand_Kind() {}
+
+func (*Command_DeleteFolder) isCommand_Kind() {}
+
+func (*Command_Undelete) isCommand_Kind() {}
+
+func (*Command_ImportFolders) isCommand_Kind() {}
+
 func (*Command_Model) isCommand_Kind() {}
 
 func (*Command_Sequence) isCommand_Kind() {}
@@ -4923,7 +5829,7 @@ type ModelCommand struct {
 
 func (x *ModelCommand) Reset() {
 	*x = ModelCommand{}
-	mi := &file_index_proto_msgTypes[57]
+	mi := &file_index_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4935,7 +5841,7 @@ func (x *ModelCommand) String() string {
 func (*ModelCommand) ProtoMessage() {}
 
 func (x *ModelCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[57]
+	mi := &file_index_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4948,7 +5854,7 @@ func (x *ModelCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ModelCommand.ProtoReflect.Descriptor instead.
 func (*ModelCommand) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{57}
+	return file_index_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ModelCommand) GetModel() uint32 {
@@ -4981,7 +5887,7 @@ type Fence struct {
 
 func (x *Fence) Reset() {
 	*x = Fence{}
-	mi := &file_index_proto_msgTypes[58]
+	mi := &file_index_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4993,7 +5899,7 @@ func (x *Fence) String() string {
 func (*Fence) ProtoMessage() {}
 
 func (x *Fence) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[58]
+	mi := &file_index_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5006,7 +5912,7 @@ func (x *Fence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fence.ProtoReflect.Descriptor instead.
 func (*Fence) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{58}
+	return file_index_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Fence) GetRevision() uint64 {
@@ -5025,7 +5931,7 @@ type RequireLayout struct {
 
 func (x *RequireLayout) Reset() {
 	*x = RequireLayout{}
-	mi := &file_index_proto_msgTypes[59]
+	mi := &file_index_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5037,7 +5943,7 @@ func (x *RequireLayout) String() string {
 func (*RequireLayout) ProtoMessage() {}
 
 func (x *RequireLayout) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[59]
+	mi := &file_index_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5050,7 +5956,7 @@ func (x *RequireLayout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequireLayout.ProtoReflect.Descriptor instead.
 func (*RequireLayout) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{59}
+	return file_index_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *RequireLayout) GetLayout() uint64 {
@@ -5073,13 +5979,14 @@ type Result struct {
 	Latest        bool                   `protobuf:"varint,9,opt,name=latest,proto3" json:"latest,omitempty"`
 	Versioned     bool                   `protobuf:"varint,10,opt,name=versioned,proto3" json:"versioned,omitempty"` // the bucket's versioning was ever set
 	Body          []byte                 `protobuf:"bytes,11,opt,name=body,proto3" json:"body,omitempty"`            // what another data model than the objects answers, in its own form
+	Converted     bool                   `protobuf:"varint,12,opt,name=converted,proto3" json:"converted,omitempty"` // after ConvertToTree: the bucket is a tree
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_index_proto_msgTypes[60]
+	mi := &file_index_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5091,7 +5998,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[60]
+	mi := &file_index_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5104,7 +6011,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{60}
+	return file_index_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Result) GetCode() uint32 {
@@ -5184,6 +6091,13 @@ func (x *Result) GetBody() []byte {
 	return nil
 }
 
+func (x *Result) GetConverted() bool {
+	if x != nil {
+		return x.Converted
+	}
+	return false
+}
+
 // Puts and commands of data models, applied in order up to the first refusal.
 type Sequence struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5194,7 +6108,7 @@ type Sequence struct {
 
 func (x *Sequence) Reset() {
 	*x = Sequence{}
-	mi := &file_index_proto_msgTypes[61]
+	mi := &file_index_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5206,7 +6120,7 @@ func (x *Sequence) String() string {
 func (*Sequence) ProtoMessage() {}
 
 func (x *Sequence) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[61]
+	mi := &file_index_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5219,7 +6133,7 @@ func (x *Sequence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sequence.ProtoReflect.Descriptor instead.
 func (*Sequence) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{61}
+	return file_index_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Sequence) GetSteps() []*Command {
@@ -5243,7 +6157,7 @@ const file_index_proto_rawDesc = "" +
 	"\awaiting\x18\x06 \x01(\x04R\awaiting\x12\x12\n" +
 	"\x04lost\x18\a \x01(\x04R\x04lost\x12\x14\n" +
 	"\x05fence\x18\x14 \x01(\x04R\x05fence\x12\x16\n" +
-	"\x06layout\x18\x15 \x01(\x04R\x06layout\"\x80\x03\n" +
+	"\x06layout\x18\x15 \x01(\x04R\x06layout\"\xad\x03\n" +
 	"\x06Bucket\x12\x19\n" +
 	"\bnext_seq\x18\x01 \x01(\x04R\anextSeq\x12\x18\n" +
 	"\aobjects\x18\x02 \x01(\x03R\aobjects\x12\x1a\n" +
@@ -5262,7 +6176,36 @@ const file_index_proto_rawDesc = "" +
 	"\n" +
 	"item_bytes\x18\f \x01(\x03R\titemBytes\x12\x1d\n" +
 	"\n" +
-	"file_locks\x18\r \x01(\x03R\tfileLocks\"\x8f\x01\n" +
+	"file_locks\x18\r \x01(\x03R\tfileLocks\x12+\n" +
+	"\x04tree\x18\x0e \x01(\v2\x17.grange.index.TreeStateR\x04tree\"Z\n" +
+	"\tTreeState\x12\x14\n" +
+	"\x05stage\x18\x01 \x01(\rR\x05stage\x12\x16\n" +
+	"\x06cursor\x18\x02 \x01(\fR\x06cursor\x12\x1f\n" +
+	"\vlast_number\x18\x03 \x01(\x04R\n" +
+	"lastNumber\"\x86\x02\n" +
+	"\x06Folder\x12\x16\n" +
+	"\x06parent\x18\x01 \x01(\x04R\x06parent\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\fR\x04name\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\x06R\x02id\x120\n" +
+	"\bdeletion\x18\x04 \x01(\v2\x14.grange.index.RecordR\bdeletion\x12\x18\n" +
+	"\aobjects\x18\x05 \x01(\x03R\aobjects\x12\x14\n" +
+	"\x05bytes\x18\x06 \x01(\x03R\x05bytes\x12\x18\n" +
+	"\achanged\x18\a \x01(\x04R\achanged\x12\x12\n" +
+	"\x04rows\x18\b \x01(\x03R\x04rows\x12\x18\n" +
+	"\alongest\x18\t \x01(\rR\alongest\x12\x16\n" +
+	"\x06number\x18\n" +
+	" \x01(\x04R\x06number\"\x87\x01\n" +
+	"\x04Node\x12\x16\n" +
+	"\x06folder\x18\x01 \x01(\x04R\x06folder\x12\x1b\n" +
+	"\tis_folder\x18\x02 \x01(\bR\bisFolder\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\fR\x04name\x12\x1a\n" +
+	"\bversions\x18\x04 \x01(\x03R\bversions\x12\x1a\n" +
+	"\bdeletion\x18\x05 \x01(\x04R\bdeletion\"^\n" +
+	"\bDeletion\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
+	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x16\n" +
+	"\x06author\x18\x03 \x01(\fR\x06author\x12\x12\n" +
+	"\x04size\x18\x04 \x01(\x03R\x04size\"\x8f\x01\n" +
 	"\fNotification\x12\x1f\n" +
 	"\vbucket_name\x18\x01 \x01(\fR\n" +
 	"bucketName\x12\x14\n" +
@@ -5310,7 +6253,7 @@ const file_index_proto_rawDesc = "" +
 	"\talgorithm\x18\x01 \x01(\rR\talgorithm\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\rR\x04type\x12\x10\n" +
 	"\x03sum\x18\x03 \x01(\fR\x03sum\x12\x14\n" +
-	"\x05parts\x18\x04 \x01(\rR\x05parts\"\xea\x03\n" +
+	"\x05parts\x18\x04 \x01(\rR\x05parts\"\xa5\x05\n" +
 	"\x06Record\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06random\x18\x02 \x01(\x06R\x06random\x12#\n" +
@@ -5330,7 +6273,16 @@ const file_index_proto_rawDesc = "" +
 	"\x04lock\x18\x0f \x01(\v2\x12.grange.index.LockR\x04lock\x12%\n" +
 	"\x0eproperty_bytes\x18\x10 \x01(\x03R\rpropertyBytes\x12\x1f\n" +
 	"\vimported_at\x18\x11 \x01(\x03R\n" +
-	"importedAt\"0\n" +
+	"importedAt\x12\x12\n" +
+	"\x04file\x18\x12 \x01(\x06R\x04file\x12\x16\n" +
+	"\x06author\x18\x13 \x01(\fR\x06author\x12\x1f\n" +
+	"\vcontent_key\x18\x14 \x01(\fR\n" +
+	"contentKey\x12\x1f\n" +
+	"\vcontent_seq\x18\x15 \x01(\x04R\n" +
+	"contentSeq\x12\x19\n" +
+	"\bmoved_at\x18\x16 \x01(\x03R\amovedAt\x12\x16\n" +
+	"\x06folder\x18\x17 \x01(\x04R\x06folder\x12\x18\n" +
+	"\avirtual\x18\x18 \x01(\bR\avirtual\"0\n" +
 	"\x04Pair\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\"\xba\x02\n" +
@@ -5554,14 +6506,50 @@ const file_index_proto_rawDesc = "" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x16\n" +
 	"\x06target\x18\x02 \x01(\fR\x06target\x12\x18\n" +
 	"\athrough\x18\x03 \x01(\x04R\athrough\x12\x12\n" +
-	"\x04lost\x18\x04 \x01(\bR\x04lost\"\x8c\x01\n" +
+	"\x04lost\x18\x04 \x01(\bR\x04lost\"\xad\x01\n" +
 	"\vBeginImport\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x19\n" +
 	"\blast_seq\x18\x02 \x01(\x04R\alastSeq\x12\x1e\n" +
 	"\n" +
 	"versioning\x18\x03 \x01(\rR\n" +
 	"versioning\x12*\n" +
-	"\x04lock\x18\x04 \x01(\v2\x16.grange.index.LockRuleR\x04lock\"\x82\x01\n" +
+	"\x04lock\x18\x04 \x01(\v2\x16.grange.index.LockRuleR\x04lock\x12\x1f\n" +
+	"\vlast_number\x18\x05 \x01(\x04R\n" +
+	"lastNumber\"W\n" +
+	"\rImportFolders\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12.\n" +
+	"\afolders\x18\x02 \x03(\v2\x14.grange.index.FolderR\afolders\"Q\n" +
+	"\rConvertToTree\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x10\n" +
+	"\x03max\x18\x02 \x01(\rR\x03max\x12\x16\n" +
+	"\x06random\x18\x03 \x01(\x06R\x06random\"[\n" +
+	"\x05Stamp\x12\x12\n" +
+	"\x04time\x18\x01 \x01(\x03R\x04time\x12\x10\n" +
+	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x16\n" +
+	"\x06random\x18\x03 \x01(\x06R\x06random\x12\x14\n" +
+	"\x05owner\x18\x04 \x01(\fR\x05owner\"\xe9\x01\n" +
+	"\x04Move\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\fR\x04from\x12\x0e\n" +
+	"\x02to\x18\x03 \x01(\fR\x02to\x12\x18\n" +
+	"\areplace\x18\x04 \x01(\bR\areplace\x12/\n" +
+	"\x06source\x18\x05 \x01(\v2\x17.grange.index.ConditionR\x06source\x12/\n" +
+	"\x06target\x18\x06 \x01(\v2\x17.grange.index.ConditionR\x06target\x12)\n" +
+	"\x05stamp\x18\a \x01(\v2\x13.grange.index.StampR\x05stamp\"\x86\x01\n" +
+	"\fDeleteFolder\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x12\n" +
+	"\x04path\x18\x02 \x01(\fR\x04path\x12\x1f\n" +
+	"\vlock_tokens\x18\x03 \x03(\fR\n" +
+	"lockTokens\x12)\n" +
+	"\x05stamp\x18\x04 \x01(\v2\x13.grange.index.StampR\x05stamp\"\xae\x01\n" +
+	"\bUndelete\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x1a\n" +
+	"\bdeletion\x18\x02 \x01(\x04R\bdeletion\x12\x12\n" +
+	"\x04from\x18\x03 \x01(\fR\x04from\x12\x0e\n" +
+	"\x02to\x18\x04 \x01(\fR\x02to\x12\x1f\n" +
+	"\vlock_tokens\x18\x05 \x03(\fR\n" +
+	"lockTokens\x12)\n" +
+	"\x05stamp\x18\x06 \x01(\v2\x13.grange.index.StampR\x05stamp\"\x82\x01\n" +
 	"\x06Import\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x122\n" +
@@ -5607,7 +6595,7 @@ const file_index_proto_rawDesc = "" +
 	"version_id\x18\x02 \x01(\fR\tversionId\x12\x16\n" +
 	"\x06upload\x18\x03 \x01(\fR\x06upload\x12\x10\n" +
 	"\x03old\x18\x04 \x01(\fR\x03old\x12\x10\n" +
-	"\x03new\x18\x05 \x01(\fR\x03new\"\xd2\x0e\n" +
+	"\x03new\x18\x05 \x01(\fR\x03new\"\x82\x11\n" +
 	"\aCommand\x12,\n" +
 	"\x06origin\x182 \x01(\v2\x14.grange.index.OriginR\x06origin\x12%\n" +
 	"\x03put\x18\x01 \x01(\v2\x11.grange.index.PutH\x00R\x03put\x12.\n" +
@@ -5642,7 +6630,12 @@ const file_index_proto_rawDesc = "" +
 	"\x0eset_properties\x18\x1a \x01(\v2\x1b.grange.index.SetPropertiesH\x00R\rsetProperties\x12.\n" +
 	"\x06rewrap\x18\x1b \x01(\v2\x14.grange.index.RewrapH\x00R\x06rewrap\x12+\n" +
 	"\x05fence\x18\x1e \x01(\v2\x13.grange.index.FenceH\x00R\x05fence\x12D\n" +
-	"\x0erequire_layout\x18\x1f \x01(\v2\x1b.grange.index.RequireLayoutH\x00R\rrequireLayout\x122\n" +
+	"\x0erequire_layout\x18\x1f \x01(\v2\x1b.grange.index.RequireLayoutH\x00R\rrequireLayout\x12E\n" +
+	"\x0fconvert_to_tree\x18  \x01(\v2\x1b.grange.index.ConvertToTreeH\x00R\rconvertToTree\x12(\n" +
+	"\x04move\x18! \x01(\v2\x12.grange.index.MoveH\x00R\x04move\x12A\n" +
+	"\rdelete_folder\x18\" \x01(\v2\x1a.grange.index.DeleteFolderH\x00R\fdeleteFolder\x124\n" +
+	"\bundelete\x18# \x01(\v2\x16.grange.index.UndeleteH\x00R\bundelete\x12D\n" +
+	"\x0eimport_folders\x18$ \x01(\v2\x1b.grange.index.ImportFoldersH\x00R\rimportFolders\x122\n" +
 	"\x05model\x18( \x01(\v2\x1a.grange.index.ModelCommandH\x00R\x05model\x124\n" +
 	"\bsequence\x18) \x01(\v2\x16.grange.index.SequenceH\x00R\bsequence\x12\x14\n" +
 	"\x05basis\x18d \x01(\x04R\x05basisB\x06\n" +
@@ -5654,7 +6647,7 @@ const file_index_proto_rawDesc = "" +
 	"\x05Fence\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\"'\n" +
 	"\rRequireLayout\x12\x16\n" +
-	"\x06layout\x18\x01 \x01(\x04R\x06layout\"\xf4\x02\n" +
+	"\x06layout\x18\x01 \x01(\x04R\x06layout\"\x92\x03\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\rR\x04code\x12.\n" +
 	"\aversion\x18\x02 \x01(\v2\x14.grange.index.RecordR\aversion\x12\x1f\n" +
@@ -5668,7 +6661,8 @@ const file_index_proto_rawDesc = "" +
 	"\x06latest\x18\t \x01(\bR\x06latest\x12\x1c\n" +
 	"\tversioned\x18\n" +
 	" \x01(\bR\tversioned\x12\x12\n" +
-	"\x04body\x18\v \x01(\fR\x04body\"7\n" +
+	"\x04body\x18\v \x01(\fR\x04body\x12\x1c\n" +
+	"\tconverted\x18\f \x01(\bR\tconverted\"7\n" +
 	"\bSequence\x12+\n" +
 	"\x05steps\x18\x01 \x03(\v2\x15.grange.index.CommandR\x05stepsB'Z%grange/internal/cluster/index/indexpbb\x06proto3"
 
@@ -5685,165 +6679,188 @@ func file_index_proto_rawDescGZIP() []byte {
 }
 
 var file_index_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_index_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
+var file_index_proto_msgTypes = make([]protoimpl.MessageInfo, 72)
 var file_index_proto_goTypes = []any{
 	(Release_Kind)(0),        // 0: grange.index.Release.Kind
 	(*Machine)(nil),          // 1: grange.index.Machine
 	(*Bucket)(nil),           // 2: grange.index.Bucket
-	(*Notification)(nil),     // 3: grange.index.Notification
-	(*NotificationRule)(nil), // 4: grange.index.NotificationRule
-	(*Outbox)(nil),           // 5: grange.index.Outbox
-	(*Event)(nil),            // 6: grange.index.Event
-	(*Origin)(nil),           // 7: grange.index.Origin
-	(*LockRule)(nil),         // 8: grange.index.LockRule
-	(*Lock)(nil),             // 9: grange.index.Lock
-	(*Checksum)(nil),         // 10: grange.index.Checksum
-	(*Record)(nil),           // 11: grange.index.Record
-	(*Pair)(nil),             // 12: grange.index.Pair
-	(*Meta)(nil),             // 13: grange.index.Meta
-	(*Extent)(nil),           // 14: grange.index.Extent
-	(*PartRef)(nil),          // 15: grange.index.PartRef
-	(*Payload)(nil),          // 16: grange.index.Payload
-	(*Run)(nil),              // 17: grange.index.Run
-	(*Upload)(nil),           // 18: grange.index.Upload
-	(*Part)(nil),             // 19: grange.index.Part
-	(*Reference)(nil),        // 20: grange.index.Reference
-	(*Garbage)(nil),          // 21: grange.index.Garbage
-	(*Release)(nil),          // 22: grange.index.Release
-	(*Condition)(nil),        // 23: grange.index.Condition
-	(*Limits)(nil),           // 24: grange.index.Limits
-	(*Put)(nil),              // 25: grange.index.Put
-	(*Delete)(nil),           // 26: grange.index.Delete
-	(*DeleteMany)(nil),       // 27: grange.index.DeleteMany
-	(*ChangeMany)(nil),       // 28: grange.index.ChangeMany
-	(*CreateUpload)(nil),     // 29: grange.index.CreateUpload
-	(*PutPart)(nil),          // 30: grange.index.PutPart
-	(*CompleteUpload)(nil),   // 31: grange.index.CompleteUpload
-	(*AbortUpload)(nil),      // 32: grange.index.AbortUpload
-	(*SealBucket)(nil),       // 33: grange.index.SealBucket
-	(*ReleaseSome)(nil),      // 34: grange.index.ReleaseSome
-	(*Address)(nil),          // 35: grange.index.Address
-	(*Condemn)(nil),          // 36: grange.index.Condemn
-	(*Deleted)(nil),          // 37: grange.index.Deleted
-	(*SetVersioning)(nil),    // 38: grange.index.SetVersioning
-	(*SetLockRule)(nil),      // 39: grange.index.SetLockRule
-	(*SetTags)(nil),          // 40: grange.index.SetTags
-	(*SetACL)(nil),           // 41: grange.index.SetACL
-	(*SetRetention)(nil),     // 42: grange.index.SetRetention
-	(*SetHold)(nil),          // 43: grange.index.SetHold
-	(*Expiry)(nil),           // 44: grange.index.Expiry
-	(*Expire)(nil),           // 45: grange.index.Expire
-	(*SetNotification)(nil),  // 46: grange.index.SetNotification
-	(*Delivered)(nil),        // 47: grange.index.Delivered
-	(*BeginImport)(nil),      // 48: grange.index.BeginImport
-	(*Import)(nil),           // 49: grange.index.Import
-	(*Imported)(nil),         // 50: grange.index.Imported
-	(*FileLock)(nil),         // 51: grange.index.FileLock
-	(*LockFile)(nil),         // 52: grange.index.LockFile
-	(*UnlockFiles)(nil),      // 53: grange.index.UnlockFiles
-	(*SetProperties)(nil),    // 54: grange.index.SetProperties
-	(*Rewrap)(nil),           // 55: grange.index.Rewrap
-	(*NewEnvelope)(nil),      // 56: grange.index.NewEnvelope
-	(*Command)(nil),          // 57: grange.index.Command
-	(*ModelCommand)(nil),     // 58: grange.index.ModelCommand
-	(*Fence)(nil),            // 59: grange.index.Fence
-	(*RequireLayout)(nil),    // 60: grange.index.RequireLayout
-	(*Result)(nil),           // 61: grange.index.Result
-	(*Sequence)(nil),         // 62: grange.index.Sequence
+	(*TreeState)(nil),        // 3: grange.index.TreeState
+	(*Folder)(nil),           // 4: grange.index.Folder
+	(*Node)(nil),             // 5: grange.index.Node
+	(*Deletion)(nil),         // 6: grange.index.Deletion
+	(*Notification)(nil),     // 7: grange.index.Notification
+	(*NotificationRule)(nil), // 8: grange.index.NotificationRule
+	(*Outbox)(nil),           // 9: grange.index.Outbox
+	(*Event)(nil),            // 10: grange.index.Event
+	(*Origin)(nil),           // 11: grange.index.Origin
+	(*LockRule)(nil),         // 12: grange.index.LockRule
+	(*Lock)(nil),             // 13: grange.index.Lock
+	(*Checksum)(nil),         // 14: grange.index.Checksum
+	(*Record)(nil),           // 15: grange.index.Record
+	(*Pair)(nil),             // 16: grange.index.Pair
+	(*Meta)(nil),             // 17: grange.index.Meta
+	(*Extent)(nil),           // 18: grange.index.Extent
+	(*PartRef)(nil),          // 19: grange.index.PartRef
+	(*Payload)(nil),          // 20: grange.index.Payload
+	(*Run)(nil),              // 21: grange.index.Run
+	(*Upload)(nil),           // 22: grange.index.Upload
+	(*Part)(nil),             // 23: grange.index.Part
+	(*Reference)(nil),        // 24: grange.index.Reference
+	(*Garbage)(nil),          // 25: grange.index.Garbage
+	(*Release)(nil),          // 26: grange.index.Release
+	(*Condition)(nil),        // 27: grange.index.Condition
+	(*Limits)(nil),           // 28: grange.index.Limits
+	(*Put)(nil),              // 29: grange.index.Put
+	(*Delete)(nil),           // 30: grange.index.Delete
+	(*DeleteMany)(nil),       // 31: grange.index.DeleteMany
+	(*ChangeMany)(nil),       // 32: grange.index.ChangeMany
+	(*CreateUpload)(nil),     // 33: grange.index.CreateUpload
+	(*PutPart)(nil),          // 34: grange.index.PutPart
+	(*CompleteUpload)(nil),   // 35: grange.index.CompleteUpload
+	(*AbortUpload)(nil),      // 36: grange.index.AbortUpload
+	(*SealBucket)(nil),       // 37: grange.index.SealBucket
+	(*ReleaseSome)(nil),      // 38: grange.index.ReleaseSome
+	(*Address)(nil),          // 39: grange.index.Address
+	(*Condemn)(nil),          // 40: grange.index.Condemn
+	(*Deleted)(nil),          // 41: grange.index.Deleted
+	(*SetVersioning)(nil),    // 42: grange.index.SetVersioning
+	(*SetLockRule)(nil),      // 43: grange.index.SetLockRule
+	(*SetTags)(nil),          // 44: grange.index.SetTags
+	(*SetACL)(nil),           // 45: grange.index.SetACL
+	(*SetRetention)(nil),     // 46: grange.index.SetRetention
+	(*SetHold)(nil),          // 47: grange.index.SetHold
+	(*Expiry)(nil),           // 48: grange.index.Expiry
+	(*Expire)(nil),           // 49: grange.index.Expire
+	(*SetNotification)(nil),  // 50: grange.index.SetNotification
+	(*Delivered)(nil),        // 51: grange.index.Delivered
+	(*BeginImport)(nil),      // 52: grange.index.BeginImport
+	(*ImportFolders)(nil),    // 53: grange.index.ImportFolders
+	(*ConvertToTree)(nil),    // 54: grange.index.ConvertToTree
+	(*Stamp)(nil),            // 55: grange.index.Stamp
+	(*Move)(nil),             // 56: grange.index.Move
+	(*DeleteFolder)(nil),     // 57: grange.index.DeleteFolder
+	(*Undelete)(nil),         // 58: grange.index.Undelete
+	(*Import)(nil),           // 59: grange.index.Import
+	(*Imported)(nil),         // 60: grange.index.Imported
+	(*FileLock)(nil),         // 61: grange.index.FileLock
+	(*LockFile)(nil),         // 62: grange.index.LockFile
+	(*UnlockFiles)(nil),      // 63: grange.index.UnlockFiles
+	(*SetProperties)(nil),    // 64: grange.index.SetProperties
+	(*Rewrap)(nil),           // 65: grange.index.Rewrap
+	(*NewEnvelope)(nil),      // 66: grange.index.NewEnvelope
+	(*Command)(nil),          // 67: grange.index.Command
+	(*ModelCommand)(nil),     // 68: grange.index.ModelCommand
+	(*Fence)(nil),            // 69: grange.index.Fence
+	(*RequireLayout)(nil),    // 70: grange.index.RequireLayout
+	(*Result)(nil),           // 71: grange.index.Result
+	(*Sequence)(nil),         // 72: grange.index.Sequence
 }
 var file_index_proto_depIdxs = []int32{
-	8,  // 0: grange.index.Bucket.lock:type_name -> grange.index.LockRule
-	4,  // 1: grange.index.Notification.rules:type_name -> grange.index.NotificationRule
-	7,  // 2: grange.index.Event.origin:type_name -> grange.index.Origin
-	10, // 3: grange.index.Record.checksum:type_name -> grange.index.Checksum
-	9,  // 4: grange.index.Record.lock:type_name -> grange.index.Lock
-	12, // 5: grange.index.Meta.headers:type_name -> grange.index.Pair
-	12, // 6: grange.index.Meta.user:type_name -> grange.index.Pair
-	12, // 7: grange.index.Meta.tags:type_name -> grange.index.Pair
-	12, // 8: grange.index.Meta.properties:type_name -> grange.index.Pair
-	10, // 9: grange.index.PartRef.checksum:type_name -> grange.index.Checksum
-	14, // 10: grange.index.Payload.extents:type_name -> grange.index.Extent
-	15, // 11: grange.index.Payload.parts:type_name -> grange.index.PartRef
-	17, // 12: grange.index.Payload.runs:type_name -> grange.index.Run
-	9,  // 13: grange.index.Upload.lock:type_name -> grange.index.Lock
-	10, // 14: grange.index.Part.checksum:type_name -> grange.index.Checksum
-	0,  // 15: grange.index.Release.kind:type_name -> grange.index.Release.Kind
-	11, // 16: grange.index.Put.record:type_name -> grange.index.Record
-	16, // 17: grange.index.Put.payload:type_name -> grange.index.Payload
-	23, // 18: grange.index.Put.condition:type_name -> grange.index.Condition
-	24, // 19: grange.index.Put.limits:type_name -> grange.index.Limits
-	23, // 20: grange.index.Delete.condition:type_name -> grange.index.Condition
-	26, // 21: grange.index.DeleteMany.deletes:type_name -> grange.index.Delete
-	25, // 22: grange.index.ChangeMany.puts:type_name -> grange.index.Put
-	26, // 23: grange.index.ChangeMany.deletes:type_name -> grange.index.Delete
-	24, // 24: grange.index.ChangeMany.limits:type_name -> grange.index.Limits
-	18, // 25: grange.index.CreateUpload.upload:type_name -> grange.index.Upload
-	19, // 26: grange.index.PutPart.part:type_name -> grange.index.Part
-	16, // 27: grange.index.PutPart.payload:type_name -> grange.index.Payload
-	24, // 28: grange.index.PutPart.limits:type_name -> grange.index.Limits
-	11, // 29: grange.index.CompleteUpload.record:type_name -> grange.index.Record
-	15, // 30: grange.index.CompleteUpload.parts:type_name -> grange.index.PartRef
-	23, // 31: grange.index.CompleteUpload.condition:type_name -> grange.index.Condition
-	24, // 32: grange.index.CompleteUpload.limits:type_name -> grange.index.Limits
-	35, // 33: grange.index.Condemn.blocks:type_name -> grange.index.Address
-	35, // 34: grange.index.Deleted.blocks:type_name -> grange.index.Address
-	8,  // 35: grange.index.SetLockRule.rule:type_name -> grange.index.LockRule
-	12, // 36: grange.index.SetTags.tags:type_name -> grange.index.Pair
-	12, // 37: grange.index.Expiry.tags:type_name -> grange.index.Pair
-	44, // 38: grange.index.Expire.expiries:type_name -> grange.index.Expiry
-	3,  // 39: grange.index.SetNotification.notification:type_name -> grange.index.Notification
-	8,  // 40: grange.index.BeginImport.lock:type_name -> grange.index.LockRule
-	50, // 41: grange.index.Import.versions:type_name -> grange.index.Imported
-	11, // 42: grange.index.Imported.record:type_name -> grange.index.Record
-	16, // 43: grange.index.Imported.payload:type_name -> grange.index.Payload
-	51, // 44: grange.index.LockFile.lock:type_name -> grange.index.FileLock
-	12, // 45: grange.index.SetProperties.user:type_name -> grange.index.Pair
-	12, // 46: grange.index.SetProperties.properties:type_name -> grange.index.Pair
-	23, // 47: grange.index.SetProperties.condition:type_name -> grange.index.Condition
-	24, // 48: grange.index.SetProperties.limits:type_name -> grange.index.Limits
-	56, // 49: grange.index.Rewrap.envelopes:type_name -> grange.index.NewEnvelope
-	7,  // 50: grange.index.Command.origin:type_name -> grange.index.Origin
-	25, // 51: grange.index.Command.put:type_name -> grange.index.Put
-	26, // 52: grange.index.Command.delete:type_name -> grange.index.Delete
-	27, // 53: grange.index.Command.delete_many:type_name -> grange.index.DeleteMany
-	29, // 54: grange.index.Command.create_upload:type_name -> grange.index.CreateUpload
-	30, // 55: grange.index.Command.put_part:type_name -> grange.index.PutPart
-	31, // 56: grange.index.Command.complete_upload:type_name -> grange.index.CompleteUpload
-	32, // 57: grange.index.Command.abort_upload:type_name -> grange.index.AbortUpload
-	33, // 58: grange.index.Command.seal_bucket:type_name -> grange.index.SealBucket
-	34, // 59: grange.index.Command.release:type_name -> grange.index.ReleaseSome
-	36, // 60: grange.index.Command.condemn:type_name -> grange.index.Condemn
-	37, // 61: grange.index.Command.deleted:type_name -> grange.index.Deleted
-	38, // 62: grange.index.Command.set_versioning:type_name -> grange.index.SetVersioning
-	39, // 63: grange.index.Command.set_lock_rule:type_name -> grange.index.SetLockRule
-	40, // 64: grange.index.Command.set_tags:type_name -> grange.index.SetTags
-	42, // 65: grange.index.Command.set_retention:type_name -> grange.index.SetRetention
-	43, // 66: grange.index.Command.set_hold:type_name -> grange.index.SetHold
-	41, // 67: grange.index.Command.set_acl:type_name -> grange.index.SetACL
-	45, // 68: grange.index.Command.expire:type_name -> grange.index.Expire
-	46, // 69: grange.index.Command.set_notification:type_name -> grange.index.SetNotification
-	47, // 70: grange.index.Command.delivered:type_name -> grange.index.Delivered
-	48, // 71: grange.index.Command.begin_import:type_name -> grange.index.BeginImport
-	49, // 72: grange.index.Command.import:type_name -> grange.index.Import
-	28, // 73: grange.index.Command.change_many:type_name -> grange.index.ChangeMany
-	52, // 74: grange.index.Command.lock_file:type_name -> grange.index.LockFile
-	53, // 75: grange.index.Command.unlock_files:type_name -> grange.index.UnlockFiles
-	54, // 76: grange.index.Command.set_properties:type_name -> grange.index.SetProperties
-	55, // 77: grange.index.Command.rewrap:type_name -> grange.index.Rewrap
-	59, // 78: grange.index.Command.fence:type_name -> grange.index.Fence
-	60, // 79: grange.index.Command.require_layout:type_name -> grange.index.RequireLayout
-	58, // 80: grange.index.Command.model:type_name -> grange.index.ModelCommand
-	62, // 81: grange.index.Command.sequence:type_name -> grange.index.Sequence
-	11, // 82: grange.index.Result.version:type_name -> grange.index.Record
-	19, // 83: grange.index.Result.part:type_name -> grange.index.Part
-	61, // 84: grange.index.Result.results:type_name -> grange.index.Result
-	35, // 85: grange.index.Result.condemned:type_name -> grange.index.Address
-	57, // 86: grange.index.Sequence.steps:type_name -> grange.index.Command
-	87, // [87:87] is the sub-list for method output_type
-	87, // [87:87] is the sub-list for method input_type
-	87, // [87:87] is the sub-list for extension type_name
-	87, // [87:87] is the sub-list for extension extendee
-	0,  // [0:87] is the sub-list for field type_name
+	12,  // 0: grange.index.Bucket.lock:type_name -> grange.index.LockRule
+	3,   // 1: grange.index.Bucket.tree:type_name -> grange.index.TreeState
+	15,  // 2: grange.index.Folder.deletion:type_name -> grange.index.Record
+	8,   // 3: grange.index.Notification.rules:type_name -> grange.index.NotificationRule
+	11,  // 4: grange.index.Event.origin:type_name -> grange.index.Origin
+	14,  // 5: grange.index.Record.checksum:type_name -> grange.index.Checksum
+	13,  // 6: grange.index.Record.lock:type_name -> grange.index.Lock
+	16,  // 7: grange.index.Meta.headers:type_name -> grange.index.Pair
+	16,  // 8: grange.index.Meta.user:type_name -> grange.index.Pair
+	16,  // 9: grange.index.Meta.tags:type_name -> grange.index.Pair
+	16,  // 10: grange.index.Meta.properties:type_name -> grange.index.Pair
+	14,  // 11: grange.index.PartRef.checksum:type_name -> grange.index.Checksum
+	18,  // 12: grange.index.Payload.extents:type_name -> grange.index.Extent
+	19,  // 13: grange.index.Payload.parts:type_name -> grange.index.PartRef
+	21,  // 14: grange.index.Payload.runs:type_name -> grange.index.Run
+	13,  // 15: grange.index.Upload.lock:type_name -> grange.index.Lock
+	14,  // 16: grange.index.Part.checksum:type_name -> grange.index.Checksum
+	0,   // 17: grange.index.Release.kind:type_name -> grange.index.Release.Kind
+	15,  // 18: grange.index.Put.record:type_name -> grange.index.Record
+	20,  // 19: grange.index.Put.payload:type_name -> grange.index.Payload
+	27,  // 20: grange.index.Put.condition:type_name -> grange.index.Condition
+	28,  // 21: grange.index.Put.limits:type_name -> grange.index.Limits
+	27,  // 22: grange.index.Delete.condition:type_name -> grange.index.Condition
+	30,  // 23: grange.index.DeleteMany.deletes:type_name -> grange.index.Delete
+	29,  // 24: grange.index.ChangeMany.puts:type_name -> grange.index.Put
+	30,  // 25: grange.index.ChangeMany.deletes:type_name -> grange.index.Delete
+	28,  // 26: grange.index.ChangeMany.limits:type_name -> grange.index.Limits
+	22,  // 27: grange.index.CreateUpload.upload:type_name -> grange.index.Upload
+	23,  // 28: grange.index.PutPart.part:type_name -> grange.index.Part
+	20,  // 29: grange.index.PutPart.payload:type_name -> grange.index.Payload
+	28,  // 30: grange.index.PutPart.limits:type_name -> grange.index.Limits
+	15,  // 31: grange.index.CompleteUpload.record:type_name -> grange.index.Record
+	19,  // 32: grange.index.CompleteUpload.parts:type_name -> grange.index.PartRef
+	27,  // 33: grange.index.CompleteUpload.condition:type_name -> grange.index.Condition
+	28,  // 34: grange.index.CompleteUpload.limits:type_name -> grange.index.Limits
+	39,  // 35: grange.index.Condemn.blocks:type_name -> grange.index.Address
+	39,  // 36: grange.index.Deleted.blocks:type_name -> grange.index.Address
+	12,  // 37: grange.index.SetLockRule.rule:type_name -> grange.index.LockRule
+	16,  // 38: grange.index.SetTags.tags:type_name -> grange.index.Pair
+	16,  // 39: grange.index.Expiry.tags:type_name -> grange.index.Pair
+	48,  // 40: grange.index.Expire.expiries:type_name -> grange.index.Expiry
+	7,   // 41: grange.index.SetNotification.notification:type_name -> grange.index.Notification
+	12,  // 42: grange.index.BeginImport.lock:type_name -> grange.index.LockRule
+	4,   // 43: grange.index.ImportFolders.folders:type_name -> grange.index.Folder
+	27,  // 44: grange.index.Move.source:type_name -> grange.index.Condition
+	27,  // 45: grange.index.Move.target:type_name -> grange.index.Condition
+	55,  // 46: grange.index.Move.stamp:type_name -> grange.index.Stamp
+	55,  // 47: grange.index.DeleteFolder.stamp:type_name -> grange.index.Stamp
+	55,  // 48: grange.index.Undelete.stamp:type_name -> grange.index.Stamp
+	60,  // 49: grange.index.Import.versions:type_name -> grange.index.Imported
+	15,  // 50: grange.index.Imported.record:type_name -> grange.index.Record
+	20,  // 51: grange.index.Imported.payload:type_name -> grange.index.Payload
+	61,  // 52: grange.index.LockFile.lock:type_name -> grange.index.FileLock
+	16,  // 53: grange.index.SetProperties.user:type_name -> grange.index.Pair
+	16,  // 54: grange.index.SetProperties.properties:type_name -> grange.index.Pair
+	27,  // 55: grange.index.SetProperties.condition:type_name -> grange.index.Condition
+	28,  // 56: grange.index.SetProperties.limits:type_name -> grange.index.Limits
+	66,  // 57: grange.index.Rewrap.envelopes:type_name -> grange.index.NewEnvelope
+	11,  // 58: grange.index.Command.origin:type_name -> grange.index.Origin
+	29,  // 59: grange.index.Command.put:type_name -> grange.index.Put
+	30,  // 60: grange.index.Command.delete:type_name -> grange.index.Delete
+	31,  // 61: grange.index.Command.delete_many:type_name -> grange.index.DeleteMany
+	33,  // 62: grange.index.Command.create_upload:type_name -> grange.index.CreateUpload
+	34,  // 63: grange.index.Command.put_part:type_name -> grange.index.PutPart
+	35,  // 64: grange.index.Command.complete_upload:type_name -> grange.index.CompleteUpload
+	36,  // 65: grange.index.Command.abort_upload:type_name -> grange.index.AbortUpload
+	37,  // 66: grange.index.Command.seal_bucket:type_name -> grange.index.SealBucket
+	38,  // 67: grange.index.Command.release:type_name -> grange.index.ReleaseSome
+	40,  // 68: grange.index.Command.condemn:type_name -> grange.index.Condemn
+	41,  // 69: grange.index.Command.deleted:type_name -> grange.index.Deleted
+	42,  // 70: grange.index.Command.set_versioning:type_name -> grange.index.SetVersioning
+	43,  // 71: grange.index.Command.set_lock_rule:type_name -> grange.index.SetLockRule
+	44,  // 72: grange.index.Command.set_tags:type_name -> grange.index.SetTags
+	46,  // 73: grange.index.Command.set_retention:type_name -> grange.index.SetRetention
+	47,  // 74: grange.index.Command.set_hold:type_name -> grange.index.SetHold
+	45,  // 75: grange.index.Command.set_acl:type_name -> grange.index.SetACL
+	49,  // 76: grange.index.Command.expire:type_name -> grange.index.Expire
+	50,  // 77: grange.index.Command.set_notification:type_name -> grange.index.SetNotification
+	51,  // 78: grange.index.Command.delivered:type_name -> grange.index.Delivered
+	52,  // 79: grange.index.Command.begin_import:type_name -> grange.index.BeginImport
+	59,  // 80: grange.index.Command.import:type_name -> grange.index.Import
+	32,  // 81: grange.index.Command.change_many:type_name -> grange.index.ChangeMany
+	62,  // 82: grange.index.Command.lock_file:type_name -> grange.index.LockFile
+	63,  // 83: grange.index.Command.unlock_files:type_name -> grange.index.UnlockFiles
+	64,  // 84: grange.index.Command.set_properties:type_name -> grange.index.SetProperties
+	65,  // 85: grange.index.Command.rewrap:type_name -> grange.index.Rewrap
+	69,  // 86: grange.index.Command.fence:type_name -> grange.index.Fence
+	70,  // 87: grange.index.Command.require_layout:type_name -> grange.index.RequireLayout
+	54,  // 88: grange.index.Command.convert_to_tree:type_name -> grange.index.ConvertToTree
+	56,  // 89: grange.index.Command.move:type_name -> grange.index.Move
+	57,  // 90: grange.index.Command.delete_folder:type_name -> grange.index.DeleteFolder
+	58,  // 91: grange.index.Command.undelete:type_name -> grange.index.Undelete
+	53,  // 92: grange.index.Command.import_folders:type_name -> grange.index.ImportFolders
+	68,  // 93: grange.index.Command.model:type_name -> grange.index.ModelCommand
+	72,  // 94: grange.index.Command.sequence:type_name -> grange.index.Sequence
+	15,  // 95: grange.index.Result.version:type_name -> grange.index.Record
+	23,  // 96: grange.index.Result.part:type_name -> grange.index.Part
+	71,  // 97: grange.index.Result.results:type_name -> grange.index.Result
+	39,  // 98: grange.index.Result.condemned:type_name -> grange.index.Address
+	67,  // 99: grange.index.Sequence.steps:type_name -> grange.index.Command
+	100, // [100:100] is the sub-list for method output_type
+	100, // [100:100] is the sub-list for method input_type
+	100, // [100:100] is the sub-list for extension type_name
+	100, // [100:100] is the sub-list for extension extendee
+	0,   // [0:100] is the sub-list for field type_name
 }
 
 func init() { file_index_proto_init() }
@@ -5851,7 +6868,7 @@ func file_index_proto_init() {
 	if File_index_proto != nil {
 		return
 	}
-	file_index_proto_msgTypes[56].OneofWrappers = []any{
+	file_index_proto_msgTypes[66].OneofWrappers = []any{
 		(*Command_Put)(nil),
 		(*Command_Delete)(nil),
 		(*Command_DeleteMany)(nil),
@@ -5881,6 +6898,11 @@ func file_index_proto_init() {
 		(*Command_Rewrap)(nil),
 		(*Command_Fence)(nil),
 		(*Command_RequireLayout)(nil),
+		(*Command_ConvertToTree)(nil),
+		(*Command_Move)(nil),
+		(*Command_DeleteFolder)(nil),
+		(*Command_Undelete)(nil),
+		(*Command_ImportFolders)(nil),
 		(*Command_Model)(nil),
 		(*Command_Sequence)(nil),
 	}
@@ -5890,7 +6912,7 @@ func file_index_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_index_proto_rawDesc), len(file_index_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   62,
+			NumMessages:   72,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

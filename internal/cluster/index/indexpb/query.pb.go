@@ -49,6 +49,10 @@ type Question struct {
 	//	*Question_Export
 	//	*Question_Model
 	//	*Question_FileLocks
+	//	*Question_Folder
+	//	*Question_Nodes
+	//	*Question_Trash
+	//	*Question_FolderExport
 	Kind          isQuestion_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -252,6 +256,42 @@ func (x *Question) GetFileLocks() *BucketQuery {
 	return nil
 }
 
+func (x *Question) GetFolder() *FolderQuery {
+	if x != nil {
+		if x, ok := x.Kind.(*Question_Folder); ok {
+			return x.Folder
+		}
+	}
+	return nil
+}
+
+func (x *Question) GetNodes() *NodesQuery {
+	if x != nil {
+		if x, ok := x.Kind.(*Question_Nodes); ok {
+			return x.Nodes
+		}
+	}
+	return nil
+}
+
+func (x *Question) GetTrash() *RangeQuery {
+	if x != nil {
+		if x, ok := x.Kind.(*Question_Trash); ok {
+			return x.Trash
+		}
+	}
+	return nil
+}
+
+func (x *Question) GetFolderExport() *RangeQuery {
+	if x != nil {
+		if x, ok := x.Kind.(*Question_FolderExport); ok {
+			return x.FolderExport
+		}
+	}
+	return nil
+}
+
 type isQuestion_Kind interface {
 	isQuestion_Kind()
 }
@@ -312,6 +352,22 @@ type Question_FileLocks struct {
 	FileLocks *BucketQuery `protobuf:"bytes,17,opt,name=file_locks,json=fileLocks,proto3,oneof"` // needs format 4
 }
 
+type Question_Folder struct {
+	Folder *FolderQuery `protobuf:"bytes,18,opt,name=folder,proto3,oneof"` // this and what follows needs format 6
+}
+
+type Question_Nodes struct {
+	Nodes *NodesQuery `protobuf:"bytes,19,opt,name=nodes,proto3,oneof"`
+}
+
+type Question_Trash struct {
+	Trash *RangeQuery `protobuf:"bytes,20,opt,name=trash,proto3,oneof"`
+}
+
+type Question_FolderExport struct {
+	FolderExport *RangeQuery `protobuf:"bytes,21,opt,name=folder_export,json=folderExport,proto3,oneof"`
+}
+
 func (*Question_Version) isQuestion_Kind() {}
 
 func (*Question_Payload) isQuestion_Kind() {}
@@ -339,6 +395,14 @@ func (*Question_Export) isQuestion_Kind() {}
 func (*Question_Model) isQuestion_Kind() {}
 
 func (*Question_FileLocks) isQuestion_Kind() {}
+
+func (*Question_Folder) isQuestion_Kind() {}
+
+func (*Question_Nodes) isQuestion_Kind() {}
+
+func (*Question_Trash) isQuestion_Kind() {}
+
+func (*Question_FolderExport) isQuestion_Kind() {}
 
 type VersionQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -764,6 +828,271 @@ func (x *BucketQuery) GetBucket() uint64 {
 	return 0
 }
 
+type FolderQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bucket        uint64                 `protobuf:"varint,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Path          []byte                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FolderQuery) Reset() {
+	*x = FolderQuery{}
+	mi := &file_query_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FolderQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FolderQuery) ProtoMessage() {}
+
+func (x *FolderQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_query_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FolderQuery.ProtoReflect.Descriptor instead.
+func (*FolderQuery) Descriptor() ([]byte, []int) {
+	return file_query_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *FolderQuery) GetBucket() uint64 {
+	if x != nil {
+		return x.Bucket
+	}
+	return 0
+}
+
+func (x *FolderQuery) GetPath() []byte {
+	if x != nil {
+		return x.Path
+	}
+	return nil
+}
+
+type NodesQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bucket        uint64                 `protobuf:"varint,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Ids           []uint64               `protobuf:"fixed64,2,rep,packed,name=ids,proto3" json:"ids,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NodesQuery) Reset() {
+	*x = NodesQuery{}
+	mi := &file_query_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NodesQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NodesQuery) ProtoMessage() {}
+
+func (x *NodesQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_query_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NodesQuery.ProtoReflect.Descriptor instead.
+func (*NodesQuery) Descriptor() ([]byte, []int) {
+	return file_query_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *NodesQuery) GetBucket() uint64 {
+	if x != nil {
+		return x.Bucket
+	}
+	return 0
+}
+
+func (x *NodesQuery) GetIds() []uint64 {
+	if x != nil {
+		return x.Ids
+	}
+	return nil
+}
+
+type RangeQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bucket        uint64                 `protobuf:"varint,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	After         uint64                 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"` // the number of the last row of the page before; 0: from the first on
+	Max           uint32                 `protobuf:"varint,3,opt,name=max,proto3" json:"max,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RangeQuery) Reset() {
+	*x = RangeQuery{}
+	mi := &file_query_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RangeQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RangeQuery) ProtoMessage() {}
+
+func (x *RangeQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_query_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RangeQuery.ProtoReflect.Descriptor instead.
+func (*RangeQuery) Descriptor() ([]byte, []int) {
+	return file_query_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *RangeQuery) GetBucket() uint64 {
+	if x != nil {
+		return x.Bucket
+	}
+	return 0
+}
+
+func (x *RangeQuery) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *RangeQuery) GetMax() uint32 {
+	if x != nil {
+		return x.Max
+	}
+	return 0
+}
+
+// NodeEntry describes a file or a folder of a tree.
+type NodeEntry struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"fixed64,1,opt,name=id,proto3" json:"id,omitempty"`
+	Path          []byte                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
+	IsFolder      bool                   `protobuf:"varint,3,opt,name=is_folder,json=isFolder,proto3" json:"is_folder,omitempty"`
+	Objects       int64                  `protobuf:"varint,4,opt,name=objects,proto3" json:"objects,omitempty"`
+	Bytes         int64                  `protobuf:"varint,5,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Changed       uint64                 `protobuf:"varint,6,opt,name=changed,proto3" json:"changed,omitempty"`
+	DeletionSeq   uint64                 `protobuf:"varint,7,opt,name=deletion_seq,json=deletionSeq,proto3" json:"deletion_seq,omitempty"` // 0: neither it nor a folder above it is deleted
+	Deletion      *Deletion              `protobuf:"bytes,8,opt,name=deletion,proto3" json:"deletion,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NodeEntry) Reset() {
+	*x = NodeEntry{}
+	mi := &file_query_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NodeEntry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NodeEntry) ProtoMessage() {}
+
+func (x *NodeEntry) ProtoReflect() protoreflect.Message {
+	mi := &file_query_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NodeEntry.ProtoReflect.Descriptor instead.
+func (*NodeEntry) Descriptor() ([]byte, []int) {
+	return file_query_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *NodeEntry) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *NodeEntry) GetPath() []byte {
+	if x != nil {
+		return x.Path
+	}
+	return nil
+}
+
+func (x *NodeEntry) GetIsFolder() bool {
+	if x != nil {
+		return x.IsFolder
+	}
+	return false
+}
+
+func (x *NodeEntry) GetObjects() int64 {
+	if x != nil {
+		return x.Objects
+	}
+	return 0
+}
+
+func (x *NodeEntry) GetBytes() int64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *NodeEntry) GetChanged() uint64 {
+	if x != nil {
+		return x.Changed
+	}
+	return 0
+}
+
+func (x *NodeEntry) GetDeletionSeq() uint64 {
+	if x != nil {
+		return x.DeletionSeq
+	}
+	return 0
+}
+
+func (x *NodeEntry) GetDeletion() *Deletion {
+	if x != nil {
+		return x.Deletion
+	}
+	return nil
+}
+
 type EpochQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -772,7 +1101,7 @@ type EpochQuery struct {
 
 func (x *EpochQuery) Reset() {
 	*x = EpochQuery{}
-	mi := &file_query_proto_msgTypes[7]
+	mi := &file_query_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -784,7 +1113,7 @@ func (x *EpochQuery) String() string {
 func (*EpochQuery) ProtoMessage() {}
 
 func (x *EpochQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_query_proto_msgTypes[7]
+	mi := &file_query_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -797,7 +1126,7 @@ func (x *EpochQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EpochQuery.ProtoReflect.Descriptor instead.
 func (*EpochQuery) Descriptor() ([]byte, []int) {
-	return file_query_proto_rawDescGZIP(), []int{7}
+	return file_query_proto_rawDescGZIP(), []int{11}
 }
 
 type NotificationQuery struct {
@@ -809,7 +1138,7 @@ type NotificationQuery struct {
 
 func (x *NotificationQuery) Reset() {
 	*x = NotificationQuery{}
-	mi := &file_query_proto_msgTypes[8]
+	mi := &file_query_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -821,7 +1150,7 @@ func (x *NotificationQuery) String() string {
 func (*NotificationQuery) ProtoMessage() {}
 
 func (x *NotificationQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_query_proto_msgTypes[8]
+	mi := &file_query_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -834,7 +1163,7 @@ func (x *NotificationQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotificationQuery.ProtoReflect.Descriptor instead.
 func (*NotificationQuery) Descriptor() ([]byte, []int) {
-	return file_query_proto_rawDescGZIP(), []int{8}
+	return file_query_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *NotificationQuery) GetBucket() uint64 {
@@ -858,7 +1187,7 @@ type ExportQuery struct {
 
 func (x *ExportQuery) Reset() {
 	*x = ExportQuery{}
-	mi := &file_query_proto_msgTypes[9]
+	mi := &file_query_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -870,7 +1199,7 @@ func (x *ExportQuery) String() string {
 func (*ExportQuery) ProtoMessage() {}
 
 func (x *ExportQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_query_proto_msgTypes[9]
+	mi := &file_query_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -883,7 +1212,7 @@ func (x *ExportQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportQuery.ProtoReflect.Descriptor instead.
 func (*ExportQuery) Descriptor() ([]byte, []int) {
-	return file_query_proto_rawDescGZIP(), []int{9}
+	return file_query_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ExportQuery) GetBucket() uint64 {
@@ -937,7 +1266,7 @@ type KnownQuery struct {
 
 func (x *KnownQuery) Reset() {
 	*x = KnownQuery{}
-	mi := &file_query_proto_msgTypes[10]
+	mi := &file_query_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -949,7 +1278,7 @@ func (x *KnownQuery) String() string {
 func (*KnownQuery) ProtoMessage() {}
 
 func (x *KnownQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_query_proto_msgTypes[10]
+	mi := &file_query_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -962,7 +1291,7 @@ func (x *KnownQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownQuery.ProtoReflect.Descriptor instead.
 func (*KnownQuery) Descriptor() ([]byte, []int) {
-	return file_query_proto_rawDescGZIP(), []int{10}
+	return file_query_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *KnownQuery) GetBlocks() []*Address {
@@ -984,7 +1313,7 @@ type ModelQuery struct {
 
 func (x *ModelQuery) Reset() {
 	*x = ModelQuery{}
-	mi := &file_query_proto_msgTypes[11]
+	mi := &file_query_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -996,7 +1325,7 @@ func (x *ModelQuery) String() string {
 func (*ModelQuery) ProtoMessage() {}
 
 func (x *ModelQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_query_proto_msgTypes[11]
+	mi := &file_query_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1009,7 +1338,7 @@ func (x *ModelQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ModelQuery.ProtoReflect.Descriptor instead.
 func (*ModelQuery) Descriptor() ([]byte, []int) {
-	return file_query_proto_rawDescGZIP(), []int{11}
+	return file_query_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ModelQuery) GetModel() uint32 {
@@ -1040,13 +1369,14 @@ type ListingEntry struct {
 	Latest        bool                   `protobuf:"varint,3,opt,name=latest,proto3" json:"latest,omitempty"`
 	UploadId      []byte                 `protobuf:"bytes,4,opt,name=upload_id,json=uploadId,proto3" json:"upload_id,omitempty"`
 	Upload        *Upload                `protobuf:"bytes,5,opt,name=upload,proto3" json:"upload,omitempty"` // neither record nor upload: a common prefix
+	Folder        *NodeEntry             `protobuf:"bytes,6,opt,name=folder,proto3" json:"folder,omitempty"` // of a tree: the folder that the key is the path of, if meta was asked for
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListingEntry) Reset() {
 	*x = ListingEntry{}
-	mi := &file_query_proto_msgTypes[12]
+	mi := &file_query_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1058,7 +1388,7 @@ func (x *ListingEntry) String() string {
 func (*ListingEntry) ProtoMessage() {}
 
 func (x *ListingEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_query_proto_msgTypes[12]
+	mi := &file_query_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1071,7 +1401,7 @@ func (x *ListingEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListingEntry.ProtoReflect.Descriptor instead.
 func (*ListingEntry) Descriptor() ([]byte, []int) {
-	return file_query_proto_rawDescGZIP(), []int{12}
+	return file_query_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListingEntry) GetKey() []byte {
@@ -1109,6 +1439,13 @@ func (x *ListingEntry) GetUpload() *Upload {
 	return nil
 }
 
+func (x *ListingEntry) GetFolder() *NodeEntry {
+	if x != nil {
+		return x.Folder
+	}
+	return nil
+}
+
 type PartEntry struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        uint32                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
@@ -1119,7 +1456,7 @@ type PartEntry struct {
 
 func (x *PartEntry) Reset() {
 	*x = PartEntry{}
-	mi := &file_query_proto_msgTypes[13]
+	mi := &file_query_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1131,7 +1468,7 @@ func (x *PartEntry) String() string {
 func (*PartEntry) ProtoMessage() {}
 
 func (x *PartEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_query_proto_msgTypes[13]
+	mi := &file_query_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1144,7 +1481,7 @@ func (x *PartEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartEntry.ProtoReflect.Descriptor instead.
 func (*PartEntry) Descriptor() ([]byte, []int) {
-	return file_query_proto_rawDescGZIP(), []int{13}
+	return file_query_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *PartEntry) GetNumber() uint32 {
@@ -1175,7 +1512,7 @@ type Exported struct {
 
 func (x *Exported) Reset() {
 	*x = Exported{}
-	mi := &file_query_proto_msgTypes[14]
+	mi := &file_query_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1187,7 +1524,7 @@ func (x *Exported) String() string {
 func (*Exported) ProtoMessage() {}
 
 func (x *Exported) ProtoReflect() protoreflect.Message {
-	mi := &file_query_proto_msgTypes[14]
+	mi := &file_query_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1200,7 +1537,7 @@ func (x *Exported) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exported.ProtoReflect.Descriptor instead.
 func (*Exported) Descriptor() ([]byte, []int) {
-	return file_query_proto_rawDescGZIP(), []int{14}
+	return file_query_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Exported) GetKey() []byte {
@@ -1261,13 +1598,15 @@ type Answer struct {
 	Exported      []*Exported            `protobuf:"bytes,19,rep,name=exported,proto3" json:"exported,omitempty"`
 	Body          []byte                 `protobuf:"bytes,20,opt,name=body,proto3" json:"body,omitempty"` // what another data model answers, in its own form
 	FileLocks     []*FileLock            `protobuf:"bytes,21,rep,name=file_locks,json=fileLocks,proto3" json:"file_locks,omitempty"`
+	Nodes         []*NodeEntry           `protobuf:"bytes,22,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	Folders       []*Exported            `protobuf:"bytes,23,rep,name=folders,proto3" json:"folders,omitempty"` // seq is the number of the folder, and record its row
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_query_proto_msgTypes[15]
+	mi := &file_query_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1279,7 +1618,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_query_proto_msgTypes[15]
+	mi := &file_query_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1292,7 +1631,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_query_proto_rawDescGZIP(), []int{15}
+	return file_query_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Answer) GetOutcome() uint32 {
@@ -1442,11 +1781,25 @@ func (x *Answer) GetFileLocks() []*FileLock {
 	return nil
 }
 
+func (x *Answer) GetNodes() []*NodeEntry {
+	if x != nil {
+		return x.Nodes
+	}
+	return nil
+}
+
+func (x *Answer) GetFolders() []*Exported {
+	if x != nil {
+		return x.Folders
+	}
+	return nil
+}
+
 var File_query_proto protoreflect.FileDescriptor
 
 const file_query_proto_rawDesc = "" +
 	"\n" +
-	"\vquery.proto\x12\fgrange.index\x1a\vindex.proto\"\x88\a\n" +
+	"\vquery.proto\x12\fgrange.index\x1a\vindex.proto\"\xe2\b\n" +
 	"\bQuestion\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\rR\x05group\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x06R\asession\x12\x16\n" +
@@ -1468,7 +1821,11 @@ const file_query_proto_rawDesc = "" +
 	"\x06export\x18\x0f \x01(\v2\x19.grange.index.ExportQueryH\x00R\x06export\x120\n" +
 	"\x05model\x18\x10 \x01(\v2\x18.grange.index.ModelQueryH\x00R\x05model\x12:\n" +
 	"\n" +
-	"file_locks\x18\x11 \x01(\v2\x19.grange.index.BucketQueryH\x00R\tfileLocksB\x06\n" +
+	"file_locks\x18\x11 \x01(\v2\x19.grange.index.BucketQueryH\x00R\tfileLocks\x123\n" +
+	"\x06folder\x18\x12 \x01(\v2\x19.grange.index.FolderQueryH\x00R\x06folder\x120\n" +
+	"\x05nodes\x18\x13 \x01(\v2\x18.grange.index.NodesQueryH\x00R\x05nodes\x120\n" +
+	"\x05trash\x18\x14 \x01(\v2\x18.grange.index.RangeQueryH\x00R\x05trash\x12?\n" +
+	"\rfolder_export\x18\x15 \x01(\v2\x18.grange.index.RangeQueryH\x00R\ffolderExportB\x06\n" +
 	"\x04kind\"q\n" +
 	"\fVersionQuery\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x10\n" +
@@ -1503,7 +1860,28 @@ const file_query_proto_rawDesc = "" +
 	"\x03max\x18\a \x01(\rR\x03max\x12\x12\n" +
 	"\x04meta\x18\b \x01(\bR\x04meta\"%\n" +
 	"\vBucketQuery\x12\x16\n" +
-	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\"\f\n" +
+	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\"9\n" +
+	"\vFolderQuery\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x12\n" +
+	"\x04path\x18\x02 \x01(\fR\x04path\"6\n" +
+	"\n" +
+	"NodesQuery\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x10\n" +
+	"\x03ids\x18\x02 \x03(\x06R\x03ids\"L\n" +
+	"\n" +
+	"RangeQuery\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x10\n" +
+	"\x03max\x18\x03 \x01(\rR\x03max\"\xed\x01\n" +
+	"\tNodeEntry\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
+	"\x04path\x18\x02 \x01(\fR\x04path\x12\x1b\n" +
+	"\tis_folder\x18\x03 \x01(\bR\bisFolder\x12\x18\n" +
+	"\aobjects\x18\x04 \x01(\x03R\aobjects\x12\x14\n" +
+	"\x05bytes\x18\x05 \x01(\x03R\x05bytes\x12\x18\n" +
+	"\achanged\x18\x06 \x01(\x04R\achanged\x12!\n" +
+	"\fdeletion_seq\x18\a \x01(\x04R\vdeletionSeq\x122\n" +
+	"\bdeletion\x18\b \x01(\v2\x16.grange.index.DeletionR\bdeletion\"\f\n" +
 	"\n" +
 	"EpochQuery\"+\n" +
 	"\x11NotificationQuery\x12\x16\n" +
@@ -1522,13 +1900,14 @@ const file_query_proto_rawDesc = "" +
 	"ModelQuery\x12\x14\n" +
 	"\x05model\x18\x01 \x01(\rR\x05model\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\x04R\x06bucket\x12\x12\n" +
-	"\x04body\x18\x03 \x01(\fR\x04body\"\xb1\x01\n" +
+	"\x04body\x18\x03 \x01(\fR\x04body\"\xe2\x01\n" +
 	"\fListingEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12,\n" +
 	"\x06record\x18\x02 \x01(\v2\x14.grange.index.RecordR\x06record\x12\x16\n" +
 	"\x06latest\x18\x03 \x01(\bR\x06latest\x12\x1b\n" +
 	"\tupload_id\x18\x04 \x01(\fR\buploadId\x12,\n" +
-	"\x06upload\x18\x05 \x01(\v2\x14.grange.index.UploadR\x06upload\"K\n" +
+	"\x06upload\x18\x05 \x01(\v2\x14.grange.index.UploadR\x06upload\x12/\n" +
+	"\x06folder\x18\x06 \x01(\v2\x17.grange.index.NodeEntryR\x06folder\"K\n" +
 	"\tPartEntry\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\rR\x06number\x12&\n" +
 	"\x04part\x18\x02 \x01(\v2\x12.grange.index.PartR\x04part\"z\n" +
@@ -1537,7 +1916,7 @@ const file_query_proto_rawDesc = "" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06record\x18\x03 \x01(\fR\x06record\x12\x18\n" +
 	"\apayload\x18\x04 \x01(\fR\apayload\x12\x18\n" +
-	"\aextents\x18\x05 \x01(\rR\aextents\"\xb6\x06\n" +
+	"\aextents\x18\x05 \x01(\rR\aextents\"\x97\a\n" +
 	"\x06Answer\x12\x18\n" +
 	"\aoutcome\x18\x01 \x01(\rR\aoutcome\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x06R\asession\x12,\n" +
@@ -1562,7 +1941,9 @@ const file_query_proto_rawDesc = "" +
 	"\bexported\x18\x13 \x03(\v2\x16.grange.index.ExportedR\bexported\x12\x12\n" +
 	"\x04body\x18\x14 \x01(\fR\x04body\x125\n" +
 	"\n" +
-	"file_locks\x18\x15 \x03(\v2\x16.grange.index.FileLockR\tfileLocksB'Z%grange/internal/cluster/index/indexpbb\x06proto3"
+	"file_locks\x18\x15 \x03(\v2\x16.grange.index.FileLockR\tfileLocks\x12-\n" +
+	"\x05nodes\x18\x16 \x03(\v2\x17.grange.index.NodeEntryR\x05nodes\x120\n" +
+	"\afolders\x18\x17 \x03(\v2\x16.grange.index.ExportedR\afoldersB'Z%grange/internal/cluster/index/indexpbb\x06proto3"
 
 var (
 	file_query_proto_rawDescOnce sync.Once
@@ -1576,7 +1957,7 @@ func file_query_proto_rawDescGZIP() []byte {
 	return file_query_proto_rawDescData
 }
 
-var file_query_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_query_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_query_proto_goTypes = []any{
 	(*Question)(nil),          // 0: grange.index.Question
 	(*VersionQuery)(nil),      // 1: grange.index.VersionQuery
@@ -1585,23 +1966,28 @@ var file_query_proto_goTypes = []any{
 	(*PartsQuery)(nil),        // 4: grange.index.PartsQuery
 	(*ListingQuery)(nil),      // 5: grange.index.ListingQuery
 	(*BucketQuery)(nil),       // 6: grange.index.BucketQuery
-	(*EpochQuery)(nil),        // 7: grange.index.EpochQuery
-	(*NotificationQuery)(nil), // 8: grange.index.NotificationQuery
-	(*ExportQuery)(nil),       // 9: grange.index.ExportQuery
-	(*KnownQuery)(nil),        // 10: grange.index.KnownQuery
-	(*ModelQuery)(nil),        // 11: grange.index.ModelQuery
-	(*ListingEntry)(nil),      // 12: grange.index.ListingEntry
-	(*PartEntry)(nil),         // 13: grange.index.PartEntry
-	(*Exported)(nil),          // 14: grange.index.Exported
-	(*Answer)(nil),            // 15: grange.index.Answer
-	(*Address)(nil),           // 16: grange.index.Address
-	(*Record)(nil),            // 17: grange.index.Record
-	(*Upload)(nil),            // 18: grange.index.Upload
-	(*Part)(nil),              // 19: grange.index.Part
-	(*Bucket)(nil),            // 20: grange.index.Bucket
-	(*Payload)(nil),           // 21: grange.index.Payload
-	(*Notification)(nil),      // 22: grange.index.Notification
-	(*FileLock)(nil),          // 23: grange.index.FileLock
+	(*FolderQuery)(nil),       // 7: grange.index.FolderQuery
+	(*NodesQuery)(nil),        // 8: grange.index.NodesQuery
+	(*RangeQuery)(nil),        // 9: grange.index.RangeQuery
+	(*NodeEntry)(nil),         // 10: grange.index.NodeEntry
+	(*EpochQuery)(nil),        // 11: grange.index.EpochQuery
+	(*NotificationQuery)(nil), // 12: grange.index.NotificationQuery
+	(*ExportQuery)(nil),       // 13: grange.index.ExportQuery
+	(*KnownQuery)(nil),        // 14: grange.index.KnownQuery
+	(*ModelQuery)(nil),        // 15: grange.index.ModelQuery
+	(*ListingEntry)(nil),      // 16: grange.index.ListingEntry
+	(*PartEntry)(nil),         // 17: grange.index.PartEntry
+	(*Exported)(nil),          // 18: grange.index.Exported
+	(*Answer)(nil),            // 19: grange.index.Answer
+	(*Deletion)(nil),          // 20: grange.index.Deletion
+	(*Address)(nil),           // 21: grange.index.Address
+	(*Record)(nil),            // 22: grange.index.Record
+	(*Upload)(nil),            // 23: grange.index.Upload
+	(*Part)(nil),              // 24: grange.index.Part
+	(*Bucket)(nil),            // 25: grange.index.Bucket
+	(*Payload)(nil),           // 26: grange.index.Payload
+	(*Notification)(nil),      // 27: grange.index.Notification
+	(*FileLock)(nil),          // 28: grange.index.FileLock
 }
 var file_query_proto_depIdxs = []int32{
 	1,  // 0: grange.index.Question.version:type_name -> grange.index.VersionQuery
@@ -1612,31 +1998,39 @@ var file_query_proto_depIdxs = []int32{
 	5,  // 5: grange.index.Question.versions:type_name -> grange.index.ListingQuery
 	5,  // 6: grange.index.Question.uploads:type_name -> grange.index.ListingQuery
 	6,  // 7: grange.index.Question.bucket:type_name -> grange.index.BucketQuery
-	7,  // 8: grange.index.Question.epoch:type_name -> grange.index.EpochQuery
-	10, // 9: grange.index.Question.known:type_name -> grange.index.KnownQuery
-	8,  // 10: grange.index.Question.notification:type_name -> grange.index.NotificationQuery
-	9,  // 11: grange.index.Question.export:type_name -> grange.index.ExportQuery
-	11, // 12: grange.index.Question.model:type_name -> grange.index.ModelQuery
+	11, // 8: grange.index.Question.epoch:type_name -> grange.index.EpochQuery
+	14, // 9: grange.index.Question.known:type_name -> grange.index.KnownQuery
+	12, // 10: grange.index.Question.notification:type_name -> grange.index.NotificationQuery
+	13, // 11: grange.index.Question.export:type_name -> grange.index.ExportQuery
+	15, // 12: grange.index.Question.model:type_name -> grange.index.ModelQuery
 	6,  // 13: grange.index.Question.file_locks:type_name -> grange.index.BucketQuery
-	16, // 14: grange.index.KnownQuery.blocks:type_name -> grange.index.Address
-	17, // 15: grange.index.ListingEntry.record:type_name -> grange.index.Record
-	18, // 16: grange.index.ListingEntry.upload:type_name -> grange.index.Upload
-	19, // 17: grange.index.PartEntry.part:type_name -> grange.index.Part
-	20, // 18: grange.index.Answer.bucket:type_name -> grange.index.Bucket
-	17, // 19: grange.index.Answer.record:type_name -> grange.index.Record
-	21, // 20: grange.index.Answer.payload:type_name -> grange.index.Payload
-	21, // 21: grange.index.Answer.part_payloads:type_name -> grange.index.Payload
-	12, // 22: grange.index.Answer.entries:type_name -> grange.index.ListingEntry
-	18, // 23: grange.index.Answer.upload:type_name -> grange.index.Upload
-	13, // 24: grange.index.Answer.parts:type_name -> grange.index.PartEntry
-	22, // 25: grange.index.Answer.notification:type_name -> grange.index.Notification
-	14, // 26: grange.index.Answer.exported:type_name -> grange.index.Exported
-	23, // 27: grange.index.Answer.file_locks:type_name -> grange.index.FileLock
-	28, // [28:28] is the sub-list for method output_type
-	28, // [28:28] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	7,  // 14: grange.index.Question.folder:type_name -> grange.index.FolderQuery
+	8,  // 15: grange.index.Question.nodes:type_name -> grange.index.NodesQuery
+	9,  // 16: grange.index.Question.trash:type_name -> grange.index.RangeQuery
+	9,  // 17: grange.index.Question.folder_export:type_name -> grange.index.RangeQuery
+	20, // 18: grange.index.NodeEntry.deletion:type_name -> grange.index.Deletion
+	21, // 19: grange.index.KnownQuery.blocks:type_name -> grange.index.Address
+	22, // 20: grange.index.ListingEntry.record:type_name -> grange.index.Record
+	23, // 21: grange.index.ListingEntry.upload:type_name -> grange.index.Upload
+	10, // 22: grange.index.ListingEntry.folder:type_name -> grange.index.NodeEntry
+	24, // 23: grange.index.PartEntry.part:type_name -> grange.index.Part
+	25, // 24: grange.index.Answer.bucket:type_name -> grange.index.Bucket
+	22, // 25: grange.index.Answer.record:type_name -> grange.index.Record
+	26, // 26: grange.index.Answer.payload:type_name -> grange.index.Payload
+	26, // 27: grange.index.Answer.part_payloads:type_name -> grange.index.Payload
+	16, // 28: grange.index.Answer.entries:type_name -> grange.index.ListingEntry
+	23, // 29: grange.index.Answer.upload:type_name -> grange.index.Upload
+	17, // 30: grange.index.Answer.parts:type_name -> grange.index.PartEntry
+	27, // 31: grange.index.Answer.notification:type_name -> grange.index.Notification
+	18, // 32: grange.index.Answer.exported:type_name -> grange.index.Exported
+	28, // 33: grange.index.Answer.file_locks:type_name -> grange.index.FileLock
+	10, // 34: grange.index.Answer.nodes:type_name -> grange.index.NodeEntry
+	18, // 35: grange.index.Answer.folders:type_name -> grange.index.Exported
+	36, // [36:36] is the sub-list for method output_type
+	36, // [36:36] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_query_proto_init() }
@@ -1660,6 +2054,10 @@ func file_query_proto_init() {
 		(*Question_Export)(nil),
 		(*Question_Model)(nil),
 		(*Question_FileLocks)(nil),
+		(*Question_Folder)(nil),
+		(*Question_Nodes)(nil),
+		(*Question_Trash)(nil),
+		(*Question_FolderExport)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -1667,7 +2065,7 @@ func file_query_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_query_proto_rawDesc), len(file_query_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -31,6 +31,9 @@ type change struct {
 	notification *indexpb.Notification // of bucket; nil: not read yet
 	wishes       []NotificationRule    // those of notification: a command may make a thousand changes
 	locks        []FileLock            // of bucket, in force; nil: not read yet, or there are none
+
+	salt      uint64 // the command's random number, for the ids of files and folders
+	treeSteps int    // see spend
 }
 
 // Apply carries out a command about objects.
@@ -80,6 +83,16 @@ func Apply(tx *engine.Tx, cmd *indexpb.Command) (*indexpb.Result, error) {
 		return inBucket(tx, k.SetProperties, (*change).setProperties)
 	case *indexpb.Command_Rewrap:
 		return inBucket(tx, k.Rewrap, (*change).rewrap)
+	case *indexpb.Command_ConvertToTree:
+		return inBucket(tx, k.ConvertToTree, (*change).convertToTree)
+	case *indexpb.Command_Move:
+		return inBucket(tx, k.Move, (*change).move)
+	case *indexpb.Command_DeleteFolder:
+		return inBucket(tx, k.DeleteFolder, (*change).deleteFolder)
+	case *indexpb.Command_Undelete:
+		return inBucket(tx, k.Undelete, (*change).undelete)
+	case *indexpb.Command_ImportFolders:
+		return inBucket(tx, k.ImportFolders, (*change).importFolders)
 	default:
 		return nil, fmt.Errorf("%w: command of unknown kind", engine.ErrFormat)
 	}
@@ -108,6 +121,9 @@ func End(tx *engine.Tx) error {
 	if s.FileLocks > 0 {
 		s.FileLocks, tables = 0, append(tables, tableFileLock)
 	}
+	if s.Tree.Stage != engine.Flat { // the root, and folders whose versions a restore did not find
+		tables = append(tables, tableFolder, tableTreeVersion, tableNode)
+	}
 	for _, table := range tables {
 		prefix := tx.InBucket(table, tx.Bucket())
 		if err := tx.DeleteRange(prefix, kv.PrefixEnd(prefix)); err != nil {
@@ -128,6 +144,6 @@ func (c *change) wrote(rec *indexpb.Record, latest bool) *indexpb.Result {
 	versioned := c.state.Versioning != engine.Unversioned
 	return &indexpb.Result{Code: uint32(engine.OK), Latest: latest, Versioned: versioned, Version: &indexpb.Record{
 		Seq: rec.Seq, Random: rec.Random, Null: rec.Null, DeleteMarker: rec.DeleteMarker, Size: rec.Size, Etag: rec.Etag,
-		Modified: rec.Modified, Checksum: rec.Checksum, Parts: rec.Parts, Upload: rec.Upload,
+		Modified: rec.Modified, Checksum: rec.Checksum, Parts: rec.Parts, Upload: rec.Upload, File: rec.File,
 	}}
 }

@@ -5,6 +5,7 @@ import (
 
 	"grange/internal/cluster/index/engine"
 	"grange/internal/cluster/index/indexpb"
+	"grange/internal/lib/id"
 )
 
 // chain is the versions of one key, while a command changes them.
@@ -15,16 +16,65 @@ import (
 type chain struct {
 	*change
 	key  string
+	at   address
 	head *indexpb.Record // nil when there is none
+
+	// What settle has yet to count in a tree.
+	settledHead    *indexpb.Record
+	added, removed []*indexpb.Record
 }
 
+// chain opens the versions of a key that new ones are added to.
 func (c *change) chain(key []byte) (*chain, error) {
-	ch := &chain{change: c, key: string(key)}
-	err := c.readFileLocks()
-	if err == nil {
-		ch.head, err = c.head(c.bucket, ch.key)
+	at, err := c.currentAddress(c.bucket, c.state.Tree, string(key))
+	if err != nil {
+		return nil, err
 	}
-	return ch, err
+	return c.chainAt(at)
+}
+
+func (c *change) chainAt(at address) (*chain, error) {
+	if err := c.readFileLocks(); err != nil {
+		return nil, err
+	}
+	head, err := c.head(at)
+	return &chain{change: c, key: at.key, at: at, head: head, settledHead: head}, err
+}
+
+// findVersion looks for a version in the current chain of a key, and then in deleted folders. Without one it returns
+// the current chain and nil.
+func (c *change) findVersion(
+	key []byte, find func(*chain) (*indexpb.Record, error),
+) (*chain, *indexpb.Record, error) {
+	current, err := c.chain(key)
+	if err != nil {
+		return nil, nil, err
+	}
+	if rec, err := find(current); rec != nil || err != nil || !current.at.inTree {
+		return current, rec, err
+	}
+	all, err := c.addresses(c.bucket, c.state.Tree, current.key)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, at := range all[1:] {
+		ch, err := c.chainAt(at)
+		if err != nil {
+			return nil, nil, err
+		}
+		if rec, err := find(ch); rec != nil || err != nil {
+			return ch, rec, err
+		}
+	}
+	return current, nil, nil
+}
+
+func withID(v id.Version) func(*chain) (*indexpb.Record, error) {
+	return func(ch *chain) (*indexpb.Record, error) { return ch.byID(v) }
+}
+
+func withSeq(seq uint64) func(*chain) (*indexpb.Record, error) {
+	return func(ch *chain) (*indexpb.Record, error) { return ch.bySeq(seq) }
 }
 
 // hasOthers tells whether the key can have versions besides its head. In a bucket without versioning none has, and that
@@ -39,11 +89,11 @@ func (ch *chain) null() (*indexpb.Record, error) {
 	if !ch.hasOthers() {
 		return nil, nil
 	}
-	seq, err := ch.nullSeq(ch.bucket, ch.key)
+	seq, err := ch.nullSeq(ch.at)
 	if err != nil || seq == 0 {
 		return nil, err
 	}
-	return ch.record(ch.keys().version(ch.bucket, ch.key, seq))
+	return ch.record(ch.keys().otherRow(ch.at, seq))
 }
 
 // replaced is the version that a write of a new one removes, nil when there is none. It is never a locked one: those
@@ -55,14 +105,16 @@ func (ch *chain) replaced() (*indexpb.Record, error) {
 	return ch.null()
 }
 
-// name gives a new version its place and its id.
-func (ch *chain) name(rec *indexpb.Record, random uint64) {
+// name gives a new version its place and its id, and in a tree its file.
+func (ch *chain) name(rec *indexpb.Record, random uint64) error {
 	rec.Seq = ch.tx.NextSeq()
 	rec.Null = ch.state.Versioning != engine.Enabled
 	rec.Random = random
 	if rec.Null {
 		rec.Random = 0
 	}
+	ch.salt = random
+	return ch.assignFile(rec)
 }
 
 // push writes the newest version of the key.
@@ -70,12 +122,28 @@ func (ch *chain) push(rec *indexpb.Record) error {
 	if err := ch.sink(); err != nil {
 		return err
 	}
-	ch.state.Versions++
-	ch.state.Bytes += chargedBytes(rec)
+	if err := ch.count(rec); err != nil {
+		return err
+	}
 	if rec.DeleteMarker {
 		return ch.writeOther(rec)
 	}
 	return ch.writeHead(rec)
+}
+
+// count counts a version that is about to be written, and makes its folder.
+func (ch *chain) count(rec *indexpb.Record) (err error) {
+	ch.state.Versions++
+	ch.state.Bytes += chargedBytes(rec)
+	if !ch.at.inTree {
+		return nil
+	}
+	ch.added = append(ch.added, rec)
+	if ch.at.folder == noFolder {
+		path, _ := splitKey(ch.key)
+		ch.at.folder, err = ch.makeFolder(path)
+	}
+	return err
 }
 
 // sink moves the head to the other versions.
@@ -92,21 +160,26 @@ func (ch *chain) sink() error {
 
 // remove drops a version that the key has, with its content, and makes the next one the head if the head is gone.
 func (ch *chain) remove(rec *indexpb.Record) error {
-	var err error
-	if ch.head != nil && ch.head.Seq == rec.Seq {
-		err = ch.dropHead()
-	} else {
-		err = ch.dropOther(rec)
-	}
-	if err != nil {
+	if err := ch.unlink(rec); err != nil {
 		return err
 	}
-	ch.state.Versions--
-	ch.state.Bytes -= chargedBytes(rec)
 	if err := ch.dropContent(ch.key, rec); err != nil {
 		return err
 	}
 	return ch.promote()
+}
+
+// unlink takes a version out of the chain, and leaves its content.
+func (ch *chain) unlink(rec *indexpb.Record) error {
+	ch.state.Versions--
+	ch.state.Bytes -= chargedBytes(rec)
+	if ch.at.inTree {
+		ch.removed = append(ch.removed, rec)
+	}
+	if ch.isHead(rec) {
+		return ch.dropHead()
+	}
+	return ch.dropOther(rec)
 }
 
 // promote makes the newest of the others the head, unless there is a head or the newest is a delete marker.
@@ -114,7 +187,7 @@ func (ch *chain) promote() error {
 	if ch.head != nil || !ch.hasOthers() {
 		return nil
 	}
-	next, err := ch.firstOther(ch.bucket, ch.key)
+	next, err := ch.firstOther(ch.at)
 	if err != nil || next == nil || next.DeleteMarker {
 		return err
 	}
@@ -126,33 +199,37 @@ func (ch *chain) promote() error {
 
 func (ch *chain) writeHead(rec *indexpb.Record) error {
 	ch.head = rec
-	ch.state.Objects++
-	return ch.tx.Set(ch.OfText(tableHead, ch.bucket, ch.key), rec)
+	if ch.at.deletion == nil {
+		ch.state.Objects++
+	}
+	return ch.tx.Set(ch.keys().headRow(ch.at), rec)
 }
 
 func (ch *chain) dropHead() error {
 	ch.head = nil
-	ch.state.Objects--
-	return ch.tx.Delete(ch.OfText(tableHead, ch.bucket, ch.key))
+	if ch.at.deletion == nil {
+		ch.state.Objects--
+	}
+	return ch.tx.Delete(ch.keys().headRow(ch.at))
 }
 
 func (ch *chain) writeOther(rec *indexpb.Record) error {
 	if rec.Null {
 		row := binary.BigEndian.AppendUint64([]byte{engine.Format}, rec.Seq)
-		if err := ch.tx.SetRaw(ch.OfText(tableNull, ch.bucket, ch.key), row); err != nil {
+		if err := ch.tx.SetRaw(ch.keys().nullRow(ch.at), row); err != nil {
 			return err
 		}
 	}
-	return ch.tx.Set(ch.keys().version(ch.bucket, ch.key, rec.Seq), rec)
+	return ch.tx.Set(ch.keys().otherRow(ch.at, rec.Seq), rec)
 }
 
 func (ch *chain) dropOther(rec *indexpb.Record) error {
 	if rec.Null {
-		if err := ch.tx.Delete(ch.OfText(tableNull, ch.bucket, ch.key)); err != nil {
+		if err := ch.tx.Delete(ch.keys().nullRow(ch.at)); err != nil {
 			return err
 		}
 	}
-	return ch.tx.Delete(ch.keys().version(ch.bucket, ch.key, rec.Seq))
+	return ch.tx.Delete(ch.keys().otherRow(ch.at, rec.Seq))
 }
 
 // dropContent drops the content of a version: at once when it is small, else by way of the release queue.
@@ -160,7 +237,8 @@ func (c *change) dropContent(key string, rec *indexpb.Record) error {
 	if rec.DeleteMarker {
 		return nil
 	}
-	row := c.keys().payload(c.bucket, key, rec.Seq)
+	key, seq := contentOf(key, rec)
+	row := c.keys().payload(c.bucket, key, seq)
 	if rec.Parts > 0 {
 		if err := c.tx.Delete(row); err != nil {
 			return err
@@ -170,6 +248,6 @@ func (c *change) dropContent(key string, rec *indexpb.Record) error {
 		})
 	}
 	return c.tx.ReleaseRow(row, rec.Extents, &indexpb.Release{
-		Kind: indexpb.Release_VERSION, Bucket: uint64(c.bucket), Key: []byte(key), Seq: rec.Seq,
+		Kind: indexpb.Release_VERSION, Bucket: uint64(c.bucket), Key: []byte(key), Seq: seq,
 	})
 }

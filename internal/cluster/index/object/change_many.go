@@ -23,6 +23,9 @@ func (c *change) changeMany(p *indexpb.ChangeMany) (*indexpb.Result, error) {
 	if !soundMany(p) {
 		return engine.Refuse(engine.Invalid), nil
 	}
+	if !c.spendOnAll(p) {
+		return engine.Refuse(engine.NotAtomic), nil
+	}
 	m := &manyChanges{change: c}
 	if err := m.decide(p); err != nil {
 		return nil, err
@@ -77,6 +80,16 @@ func soundMany(p *indexpb.ChangeMany) bool {
 		}
 	}
 	return true
+}
+
+func (c *change) spendOnAll(p *indexpb.ChangeMany) bool {
+	for _, put := range p.GetPuts() {
+		c.spendOnKey(put.GetKey())
+	}
+	for _, d := range p.GetDeletes() {
+		c.spendOnKey(d.GetKey())
+	}
+	return c.spend(0)
 }
 
 // decide finds out about each change whether it may be.

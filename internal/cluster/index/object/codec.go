@@ -132,6 +132,14 @@ func recordToPB(v *Version) *indexpb.Record {
 		Meta:         encodeMeta(&v.Meta),
 		Lock:         lockToPB(v.Lock),
 		ImportedAt:   engine.Millis(v.ImportedAt),
+
+		File:       uint64(v.Tree.FileID),
+		Author:     []byte(v.Tree.Author),
+		ContentKey: []byte(v.Tree.ContentKey),
+		ContentSeq: v.Tree.ContentSeq,
+		MovedAt:    engine.Millis(v.Tree.MovedAt),
+		Folder:     v.Tree.Folder,
+		Virtual:    v.Tree.Virtual,
 	}
 }
 
@@ -162,6 +170,11 @@ func recordFromPB(p *indexpb.Record) (Version, error) {
 		ImportedAt:   engine.FromMillis(p.GetImportedAt()),
 		Lock:         lockFromPB(p.GetLock()),
 		Meta:         Meta{StorageClass: string(p.GetStorageClass())},
+		Tree: TreeInfo{
+			FileID: NodeID(p.GetFile()), Author: string(p.GetAuthor()), ContentKey: string(p.GetContentKey()),
+			ContentSeq: p.GetContentSeq(), MovedAt: engine.FromMillis(p.GetMovedAt()), Folder: p.GetFolder(),
+			Virtual: p.GetVirtual(),
+		},
 	}
 	err := cmp.Or(
 		engine.Fill(v.Upload[:], p.GetUpload()),

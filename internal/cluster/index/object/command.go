@@ -178,7 +178,7 @@ func (c SetNotification) ToPB(m *indexpb.Command) {
 func (c BeginImport) ToPB(m *indexpb.Command) {
 	m.Kind = &indexpb.Command_BeginImport{BeginImport: &indexpb.BeginImport{
 		Bucket: uint64(c.Bucket), LastSeq: c.LastSeq, Versioning: uint32(c.Rules.Versioning),
-		Lock: engine.LockRuleToPB(c.Rules.Lock),
+		Lock: engine.LockRuleToPB(c.Rules.Lock), LastNumber: c.LastNumber,
 	}}
 }
 

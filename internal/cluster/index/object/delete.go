@@ -25,12 +25,19 @@ func (c *change) delete(p *indexpb.Delete) (*indexpb.Result, error) {
 		!soundID(p.GetVersionId(), len(id.Version{})) || !soundID(p.GetOwner(), len(id.Account{})) {
 		return engine.Refuse(engine.Invalid), nil
 	}
+	if !c.spendOnKey(p.GetKey()) {
+		return engine.Refuse(engine.NotAtomic), nil
+	}
+	if p.VersionId != nil {
+		ch, rec, err := c.findVersion(p.GetKey(), withID(id.Version(p.GetVersionId())))
+		if err != nil {
+			return nil, err
+		}
+		return ch.deleteVersion(p, rec)
+	}
 	ch, err := c.chain(p.GetKey())
 	if err != nil {
 		return nil, err
-	}
-	if p.VersionId != nil {
-		return ch.deleteVersion(p)
 	}
 	return ch.deleteObject(p, byClient)
 }
@@ -45,32 +52,33 @@ func (ch *chain) deleteObject(p *indexpb.Delete, events removal) (*indexpb.Resul
 	if err != nil {
 		return nil, err
 	}
-	if replaced != nil {
-		if err := ch.remove(replaced); err != nil {
-			return nil, err
-		}
-	}
 	if ch.state.Versioning == engine.Unversioned {
 		if replaced == nil {
 			return engine.Accept(), nil
 		}
-		return ch.wrote(replaced, false), ch.tell(events.gone, ch.key, replaced)
+		return ch.removeForGood(replaced, events.gone)
 	}
 	marker := &indexpb.Record{DeleteMarker: true, Modified: p.GetModified(), Owner: p.GetOwner()}
-	ch.name(marker, p.GetRandom())
-	if err := ch.push(marker); err != nil {
+	if err := ch.name(marker, p.GetRandom()); err != nil {
 		return nil, err
 	}
-	return ch.wrote(marker, true), ch.tell(events.marked, ch.key, marker)
+	return (&write{chain: ch, replaced: replaced}).finish(marker, events.marked)
+}
+
+// removeForGood removes a version, and tells of it.
+func (ch *chain) removeForGood(rec *indexpb.Record, event string) (*indexpb.Result, error) {
+	if err := ch.remove(rec); err != nil {
+		return nil, err
+	}
+	if err := ch.settle(formerContent); err != nil {
+		return nil, err
+	}
+	return ch.wrote(rec, false), ch.tell(event, ch.key, rec)
 }
 
 // deleteVersion removes one version for good, unless it is locked. A version that does not exist is no error: deleting
 // is idempotent in S3.
-func (ch *chain) deleteVersion(p *indexpb.Delete) (*indexpb.Result, error) {
-	rec, err := ch.byID(id.Version(p.GetVersionId()))
-	if err != nil {
-		return nil, err
-	}
+func (ch *chain) deleteVersion(p *indexpb.Delete, rec *indexpb.Record) (*indexpb.Result, error) {
 	live := rec
 	if rec != nil && rec.DeleteMarker {
 		live = nil
@@ -81,25 +89,32 @@ func (ch *chain) deleteVersion(p *indexpb.Delete) (*indexpb.Result, error) {
 	if rec == nil {
 		return engine.Accept(), nil
 	}
+	switch hides, err := ch.hidesFileInDeletedFolder(rec); {
+	case err != nil:
+		return nil, err
+	case hides:
+		return ch.uncover(p, rec)
+	}
 	// Without a delete marker an earlier version may be the present one again.
-	if (ch.isHead(rec) || ch.head == nil && rec.DeleteMarker) && ch.isBlocked(p.GetCondition(), true) {
+	changesHead := ch.isHead(rec) || ch.head == nil && rec.DeleteMarker
+	if changesHead && ch.at.deletion == nil && ch.isBlocked(p.GetCondition(), true) {
 		return engine.Refuse(engine.FileLocked), nil
 	}
 	if locked(rec.GetLock(), ch.tx.NotAfter(p.GetNow()), p.GetBypass()) {
 		return engine.Refuse(engine.Locked), nil
 	}
-	if err := ch.remove(rec); err != nil {
-		return nil, err
-	}
-	return ch.wrote(rec, false), ch.tell(EventDelete, ch.key, rec)
+	return ch.removeForGood(rec, EventDelete)
 }
 
 func (ch *chain) byID(v id.Version) (*indexpb.Record, error) {
-	if ch.head != nil && recordID(ch.head) == v {
+	if ch.at.hasID(ch.head, v) {
 		return ch.head, nil
+	}
+	if marker := ch.at.virtualMarker(ch.head); marker != nil && recordID(marker) == v {
+		return marker, nil
 	}
 	if !ch.hasOthers() {
 		return nil, nil
 	}
-	return ch.otherByID(ch.bucket, ch.key, v)
+	return ch.otherByID(ch.at, v)
 }

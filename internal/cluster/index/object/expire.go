@@ -8,7 +8,6 @@ import (
 	"grange/internal/cluster/index/engine"
 	"grange/internal/cluster/index/indexpb"
 	"grange/internal/lib/id"
-	"grange/internal/lib/kv"
 )
 
 // ExpiriesMax is the most expiries of one Expire, and KeepMax the most newer versions that one can ask for.
@@ -89,11 +88,10 @@ func (c *change) expireOne(p *indexpb.Expire, e *indexpb.Expiry) (*indexpb.Resul
 	if ExpiryKind(e.GetKind()) == ExpireUpload {
 		return c.abortUpload(&indexpb.AbortUpload{Bucket: p.GetBucket(), Key: e.GetKey(), Upload: e.GetUpload()})
 	}
-	ch, err := c.chain(e.GetKey())
-	if err != nil {
-		return nil, err
+	if !c.spendOnKey(e.GetKey()) {
+		return engine.Refuse(engine.NotAtomic), nil
 	}
-	rec, err := ch.bySeq(e.GetSeq())
+	ch, rec, err := c.findVersion(e.GetKey(), withSeq(e.GetSeq()))
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +100,7 @@ func (c *change) expireOne(p *indexpb.Expire, e *indexpb.Expiry) (*indexpb.Resul
 	}
 	switch ExpiryKind(e.GetKind()) {
 	case ExpireObject:
-		if !ch.isHead(rec) {
+		if !ch.isHead(rec) || ch.at.deletion != nil {
 			return engine.Refuse(engine.PreconditionFailed), nil
 		}
 		return ch.deleteObject(&indexpb.Delete{Modified: p.GetNow(), Random: e.GetRandom(), Owner: p.GetOwner()}, byRule)
@@ -120,13 +118,13 @@ func (ch *chain) expireRecord(rec *indexpb.Record, now int64, holds func() (bool
 	if ok, err := holds(); err != nil || !ok {
 		return engine.Refuse(engine.PreconditionFailed), err
 	}
+	if hides, err := ch.hidesFileInDeletedFolder(rec); err != nil || hides {
+		return engine.Refuse(engine.PreconditionFailed), err
+	}
 	if locked(rec.GetLock(), ch.tx.NotAfter(now), false) {
 		return engine.Refuse(engine.Locked), nil
 	}
-	if err := ch.remove(rec); err != nil {
-		return nil, err
-	}
-	return ch.wrote(rec, false), ch.tell(byRule.gone, ch.key, rec)
+	return ch.removeForGood(rec, byRule.gone)
 }
 
 // bySeq is the version of the key at that place, nil when there is none.
@@ -134,10 +132,13 @@ func (ch *chain) bySeq(seq uint64) (*indexpb.Record, error) {
 	if ch.head != nil && ch.head.Seq == seq {
 		return ch.head, nil
 	}
+	if marker := ch.at.virtualMarker(ch.head); marker != nil && marker.Seq == seq {
+		return marker, nil
+	}
 	if seq == 0 || !ch.hasOthers() {
 		return nil, nil
 	}
-	return ch.record(ch.keys().version(ch.bucket, ch.key, seq))
+	return ch.record(ch.keys().otherRow(ch.at, seq))
 }
 
 // sameTags tells whether a version is there and has exactly the tags.
@@ -163,6 +164,9 @@ func tagsOf(rec *indexpb.Record) ([]*indexpb.Pair, error) {
 // isNoncurrent tells whether what was the newest version is still there, and enough noncurrent ones are newer than the
 // judged one. It reads at most KeepMax+1 rows.
 func (ch *chain) isNoncurrent(rec *indexpb.Record, e *indexpb.Expiry) (bool, error) {
+	if ch.at.deletion != nil {
+		return ch.isNoncurrentInDeletedFolder(rec, e)
+	}
 	newest, err := ch.bySeq(e.GetNewest())
 	if err != nil || newest == nil || newest.Seq <= rec.Seq {
 		return false, err
@@ -198,12 +202,5 @@ func (ch *chain) isAlone(rec *indexpb.Record) (bool, error) {
 
 // newestOthers calls f for the versions that are not the head, the newest first, until it returns false.
 func (ch *chain) newestOthers(f func(*indexpb.Record) bool) error {
-	prefix := ch.OfText(tableVersion, ch.bucket, ch.key)
-	return ch.Walk(prefix, kv.PrefixEnd(prefix), func(_, value []byte) (bool, error) {
-		rec := new(indexpb.Record)
-		if err := engine.Decode(value, rec); err != nil {
-			return false, err
-		}
-		return f(rec), nil
-	})
+	return ch.eachOther(ch.at, aboveAllSeqs, func(rec *indexpb.Record) (bool, error) { return f(rec), nil })
 }

@@ -42,6 +42,25 @@ const exportWeight = 1 << 20
 
 // Export returns versions as they are stored. A page that could not be completed is an error, never a short page.
 func (v *View) Export(q ExportQuery) (page ExportPage, err error) {
+	weight := 0
+	start := historyStart{key: q.Key, seq: q.Seq}
+	hasFlatKeys, err := v.walkHistory(q.Bucket, start, func(at address, rec *indexpb.Record) (bool, error) {
+		page.More = len(page.Versions) >= q.Limit || weight >= exportWeight
+		if page.More {
+			return false, nil
+		}
+		rec.Folder = at.folder
+		e, err := v.exportedRecord(q, at.key, rec, engine.Encode(rec))
+		weight += len(e.Key) + len(e.Record) + len(e.Payload)
+		page.Versions = append(page.Versions, e)
+		return true, err
+	})
+	if err != nil {
+		return ExportPage{}, err
+	}
+	if !hasFlatKeys || page.More {
+		return page, nil
+	}
 	w, err := v.openVersions(VersionsQuery{Bucket: q.Bucket, KeyMarker: q.Key})
 	if err != nil {
 		return ExportPage{}, err
@@ -50,7 +69,6 @@ func (v *View) Export(q ExportQuery) (page ExportPage, err error) {
 	if q.Key != "" && q.Seq > 0 {
 		w.others.SeekGE(w.keys.version(q.Bucket, q.Key, q.Seq-1)) // a head is newer than all others, so that it was seen
 	}
-	weight := 0
 	for {
 		row, isHead := w.lowest()
 		if err := errors.Join(w.heads.Error(), w.others.Error()); err != nil || row == nil {
@@ -81,11 +99,15 @@ func (v *View) exported(q ExportQuery, row, value []byte) (e Exported, err error
 	if err := engine.Decode(value, &rec); err != nil {
 		return e, err
 	}
-	e.Seq, e.Extents, e.Record = rec.GetSeq(), int(rec.GetExtents()), append([]byte(nil), value...)
+	return v.exportedRecord(q, e.Key, &rec, append([]byte(nil), value...))
+}
+
+func (v *View) exportedRecord(q ExportQuery, key string, rec *indexpb.Record, encoded []byte) (e Exported, err error) {
+	e = Exported{Key: key, Seq: rec.GetSeq(), Extents: int(rec.GetExtents()), Record: encoded}
 	if !q.Content || rec.GetDeleteMarker() {
 		return e, nil
 	}
-	if e.Payload, err = v.Get(v.keys().payload(q.Bucket, e.Key, e.Seq)); err != nil {
+	if e.Payload, err = v.Get(v.keys().payloadOf(q.Bucket, key, rec)); err != nil {
 		return e, fmt.Errorf("%w: version %d of %s/%q without its content: %w", engine.ErrCorrupt, e.Seq, q.Bucket, e.Key,
 			err)
 	}

@@ -4,6 +4,7 @@ import (
 	"grange/internal/cluster/block"
 	"grange/internal/cluster/index/engine"
 	"grange/internal/cluster/index/indexpb"
+	"grange/internal/lib/format"
 	"grange/internal/lib/id"
 )
 
@@ -13,6 +14,16 @@ type BeginImport struct {
 	Bucket  id.Bucket
 	LastSeq uint64 // the highest of all versions that are to come
 	Rules   engine.BucketRules
+	// LastNumber is that of the tree which was backed up. 0: the bucket was flat, or was being converted.
+	LastNumber uint64
+}
+
+// NeedsFormat is the format that the cluster needs for what stands in the command.
+func (c BeginImport) NeedsFormat() uint32 {
+	if c.LastNumber > 0 {
+		return format.Six
+	}
+	return format.Two
 }
 
 // Import writes versions as they once were: each keeps its place, and so its id, its time and its lock. Each answers
@@ -45,6 +56,9 @@ func (c *change) beginImport(p *indexpb.BeginImport) (*indexpb.Result, error) {
 	if !fresh && !repeated {
 		return engine.Refuse(engine.StateConflict), nil
 	}
+	if fresh && p.GetLastNumber() > 0 {
+		c.state.Tree = engine.TreeState{Stage: engine.Tree, LastNumber: max(c.state.Tree.LastNumber, p.GetLastNumber())}
+	}
 	c.state.Seq, c.state.Versioning, c.state.Lock = max(c.state.Seq, p.GetLastSeq()), mode, rule
 	return engine.Accept(), nil
 }
@@ -76,26 +90,35 @@ func (c *change) importVersion(p *indexpb.Imported, w engine.Writer) (*indexpb.R
 	if code := c.admitLock(rec.GetLock()); code != engine.OK {
 		return engine.Refuse(code), nil
 	}
-	ch, err := c.chain(p.GetKey())
+	ch, err := c.chainOfImported(string(p.GetKey()), rec)
 	if err != nil {
 		return nil, err
 	}
 	if known, err := ch.knows(rec); known || err != nil {
 		return engine.Accept(), err
 	}
+	if !ch.at.inTree && !clearTreeFields(ch.key, rec) {
+		return engine.Refuse(engine.Invalid), nil
+	}
 	refusal, err := c.importContent(ch.key, p, w)
 	if err != nil || refusal != nil {
 		return refusal, err
 	}
-	return engine.Accept(), ch.insert(rec)
+	if err := ch.adopt(rec); err != nil {
+		return nil, err
+	}
+	if err := ch.insert(rec); err != nil {
+		return nil, err
+	}
+	return engine.Accept(), ch.settle(formerContent)
 }
 
 // knows tells whether the key has the version, or a later null version that replaced it.
 func (ch *chain) knows(rec *indexpb.Record) (bool, error) {
-	if ch.head != nil && ch.head.Seq == rec.Seq {
+	if ch.isHead(rec) || rec.Virtual && ch.at.deletion != nil {
 		return true, nil
 	}
-	other, err := ch.record(ch.keys().version(ch.bucket, ch.key, rec.Seq))
+	other, err := ch.record(ch.keys().otherRow(ch.at, rec.Seq))
 	if err != nil || other != nil || !rec.Null {
 		return other != nil, err
 	}
@@ -125,7 +148,7 @@ func (c *change) importContent(key string, p *indexpb.Imported, w engine.Writer)
 		return refusal, err
 	}
 	rec.Extents = uint32(len(payload.Extents))
-	if err := c.tx.Set(c.keys().payload(c.bucket, key, rec.Seq), p.GetPayload()); err != nil {
+	if err := c.tx.Set(c.keys().payloadOf(c.bucket, key, rec), p.GetPayload()); err != nil {
 		return nil, err
 	}
 	return nil, c.tx.Refer(blocks)
@@ -134,6 +157,7 @@ func (c *change) importContent(key string, p *indexpb.Imported, w engine.Writer)
 // importParts makes the parts of an upload the content of a version.
 func (c *change) importParts(key string, p *indexpb.Imported) (refusal *indexpb.Result, err error) {
 	rec, named := p.GetRecord(), p.GetPayload().GetParts()
+	key, _ = contentOf(key, rec)
 	if len(p.GetUpload()) != uploadLen || !ascending(named) {
 		return engine.Refuse(engine.Invalid), nil
 	}
@@ -150,7 +174,7 @@ func (c *change) importParts(key string, p *indexpb.Imported) (refusal *indexpb.
 		return engine.Refuse(engine.PartsChanged), nil
 	}
 	rec.Upload, rec.Parts = p.GetUpload(), uint32(len(named))
-	if err := c.tx.Set(c.keys().payload(c.bucket, key, rec.Seq), &indexpb.Payload{Parts: named}); err != nil {
+	if err := c.tx.Set(c.keys().payloadOf(c.bucket, key, rec), &indexpb.Payload{Parts: named}); err != nil {
 		return nil, err
 	}
 	return nil, c.endUpload(key, upload, parts, named)
@@ -161,14 +185,15 @@ func (ch *chain) insert(rec *indexpb.Record) error {
 	newest := ch.head
 	if newest == nil && ch.hasOthers() {
 		var err error
-		if newest, err = ch.firstOther(ch.bucket, ch.key); err != nil {
+		if newest, err = ch.firstOther(ch.at); err != nil {
 			return err
 		}
 	}
 	if newest == nil || newest.Seq < rec.Seq {
 		return ch.push(rec)
 	}
-	ch.state.Versions++
-	ch.state.Bytes += chargedBytes(rec)
+	if err := ch.count(rec); err != nil {
+		return err
+	}
 	return ch.writeOther(rec)
 }

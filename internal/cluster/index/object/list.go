@@ -50,7 +50,10 @@ type ListEntry struct {
 	ChecksumType checksum.Type
 	StorageClass string // as in Meta
 	Owner        id.Account
-	Meta         *Meta // nil: it was not asked for, or says nothing
+	Meta         *Meta  // nil: it was not asked for, or says nothing
+	FileID       NodeID // 0 in a flat bucket
+	// Folder is set with ListQuery.Meta, if Key is a common prefix and the path of a folder of a tree.
+	Folder *Node
 }
 
 // ListPage is a part of a listing. Entries are in the order of their keys' bytes, common prefixes among them.
@@ -66,13 +69,33 @@ func (v *View) List(q ListQuery) (page ListPage, err error) {
 	if limit <= 0 {
 		return ListPage{}, nil
 	}
+	state, err := v.State(q.Bucket)
+	if err != nil {
+		return ListPage{}, err
+	}
+	page.Entries = make([]ListEntry, 0, min(limit, 1000))
+	if state.Tree.Stage != engine.Flat {
+		if err := v.listTree(q, limit, &page); err != nil {
+			return ListPage{}, err
+		}
+	}
+	if state.Tree.Stage == engine.Tree || page.Truncated {
+		return page, nil
+	}
+	if n := len(page.Entries); n > 0 { // during a conversion, the flat keys follow those of the tree
+		q.After = page.Entries[n-1].Key
+	}
+	return v.listFlat(q, limit, page)
+}
+
+// listFlat adds the flat keys to a page.
+func (v *View) listFlat(q ListQuery, limit int, page ListPage) (_ ListPage, err error) {
 	r := rollup{v.keys(), q.Bucket, q.Prefix, q.Delimiter}
 	it, err := v.NewIter(r.bounds(tableHead))
 	if err != nil {
 		return ListPage{}, err
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
-	page.Entries = make([]ListEntry, 0, min(limit, 1000))
 	var rec indexpb.Record
 	for ok := it.SeekGE(r.start(tableHead, q.After)); ok; {
 		if page.Truncated = len(page.Entries) == limit; page.Truncated {
@@ -122,6 +145,7 @@ func entryOf(key string, rec *indexpb.Record) (ListEntry, error) {
 		Algorithm:    checksum.Algorithm(rec.GetChecksum().GetAlgorithm()),
 		ChecksumType: checksum.Type(rec.GetChecksum().GetType()),
 		StorageClass: string(rec.GetStorageClass()),
+		FileID:       NodeID(rec.GetFile()),
 	}
 	return e, engine.Fill(e.Owner[:], rec.GetOwner())
 }

@@ -38,6 +38,22 @@ func (v *View) ListVersions(q VersionsQuery) (page VersionsPage, err error) {
 	if limit <= 0 {
 		return VersionsPage{}, nil
 	}
+	state, err := v.State(q.Bucket)
+	if err != nil {
+		return VersionsPage{}, err
+	}
+	if state.Tree.Stage != engine.Flat {
+		if err := v.listTreeVersions(state.Tree, q, limit, &page); err != nil {
+			return VersionsPage{}, err
+		}
+	}
+	if state.Tree.Stage == engine.Tree || page.Truncated {
+		return page, nil
+	}
+	if n := len(page.Entries); n > 0 { // during a conversion, the flat keys follow those of the tree
+		q.KeyMarker = page.Entries[n-1].Key
+		q.VersionMarker = nil
+	}
 	w, err := v.openVersions(q)
 	if err != nil {
 		return VersionsPage{}, err
@@ -48,19 +64,25 @@ func (v *View) ListVersions(q VersionsQuery) (page VersionsPage, err error) {
 		if err != nil {
 			return VersionsPage{}, err
 		}
-		if !ok {
+		if !ok || !page.add(entry, limit) {
 			return page, nil
 		}
-		if page.Truncated = len(page.Entries) == limit; page.Truncated {
-			last := &page.Entries[limit-1]
-			page.NextKey = last.Key
-			if !last.CommonPrefix {
-				page.NextVersion = &last.ID
-			}
-			return page, nil
-		}
-		page.Entries = append(page.Entries, entry)
 	}
+}
+
+// add appends an entry. If the page has limit entries already, it ends the page instead, and returns false.
+func (p *VersionsPage) add(entry ListEntry, limit int) bool {
+	if len(p.Entries) < limit {
+		p.Entries = append(p.Entries, entry)
+		return true
+	}
+	last := &p.Entries[limit-1]
+	p.Truncated = true
+	p.NextKey = last.Key
+	if !last.CommonPrefix {
+		p.NextVersion = &last.ID
+	}
+	return false
 }
 
 // versionWalk merges the heads and the other versions: both stand in order of their keys, and a head is newer than all
@@ -100,7 +122,7 @@ func (w *versionWalk) seek(q VersionsQuery) error {
 	if q.VersionMarker == nil || grouped || !strings.HasPrefix(q.KeyMarker, q.Prefix) {
 		return nil
 	}
-	head, err := w.view.head(w.bucket, q.KeyMarker)
+	head, err := w.view.head(flatAddress(w.bucket, q.KeyMarker))
 	if err != nil {
 		return err
 	}
@@ -118,18 +140,17 @@ func (w *versionWalk) seek(q VersionsQuery) error {
 
 // placeOf is the seq of the marker's version, whether it still exists or not.
 func (w *versionWalk) placeOf(head *indexpb.Record, q VersionsQuery) (uint64, error) {
-	const aboveAll = ^uint64(0)
 	switch {
 	case !q.VersionMarker.IsNull():
 		return max(1, q.VersionMarker.Seq()), nil
 	case head != nil && head.Null:
 		return head.Seq, nil
 	}
-	seq, err := w.view.nullSeq(w.bucket, q.KeyMarker)
+	seq, err := w.view.nullSeq(flatAddress(w.bucket, q.KeyMarker))
 	if err != nil || seq > 0 {
 		return seq, err
 	}
-	return aboveAll, nil
+	return aboveAllSeqs, nil
 }
 
 // next returns the entry at the walk's place and steps behind it.
@@ -191,7 +212,7 @@ func (w *versionWalk) isLatest(key string, row []byte, rec *indexpb.Record, isHe
 	case key != w.resumed:
 		return true, nil
 	}
-	head, err := w.view.head(w.bucket, key)
+	head, err := w.view.head(flatAddress(w.bucket, key))
 	if err != nil {
 		return false, err
 	}

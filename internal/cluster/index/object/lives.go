@@ -17,7 +17,7 @@ type Life struct {
 	DeleteMarker bool
 	Size         int64
 	Modified     time.Time
-	ImportedAt   time.Time // as in Version
+	ImportedAt   time.Time // as in Version, or when it was moved onto older versions
 	Tags         []Tag
 }
 
@@ -40,6 +40,22 @@ type LivesQuery struct {
 // Lives returns versions as lifecycle rules judge them. A page that could not be completed is an error, never a short
 // page.
 func (v *View) Lives(q LivesQuery) (page LivesPage, err error) {
+	start := historyStart{prefix: q.Prefix, key: q.Key, seq: q.Seq}
+	hasFlatKeys, err := v.walkHistory(q.Bucket, start, func(at address, rec *indexpb.Record) (bool, error) {
+		page.More = len(page.Lives) >= q.Limit
+		if page.More {
+			return false, nil
+		}
+		life, err := lifeOfRecord(at.key, rec)
+		page.Lives = append(page.Lives, life)
+		return true, err
+	})
+	if err != nil {
+		return LivesPage{}, err
+	}
+	if !hasFlatKeys || page.More {
+		return page, nil
+	}
 	w, err := v.openVersions(VersionsQuery{Bucket: q.Bucket, Prefix: q.Prefix, KeyMarker: q.Key})
 	if err != nil {
 		return LivesPage{}, err
@@ -78,10 +94,14 @@ func lifeOf(row, value []byte) (Life, error) {
 	if err := engine.Decode(value, &rec); err != nil {
 		return Life{}, err
 	}
-	tags, err := tagsOf(&rec)
+	return lifeOfRecord(key, &rec)
+}
+
+func lifeOfRecord(key string, rec *indexpb.Record) (Life, error) {
+	tags, err := tagsOf(rec)
 	l := Life{
 		Key: key, Seq: rec.Seq, DeleteMarker: rec.DeleteMarker, Size: rec.Size,
-		Modified: engine.FromMillis(rec.Modified), ImportedAt: engine.FromMillis(rec.ImportedAt),
+		Modified: engine.FromMillis(rec.Modified), ImportedAt: engine.FromMillis(max(rec.ImportedAt, rec.MovedAt)),
 	}
 	for _, t := range tags {
 		l.Tags = append(l.Tags, Tag{Key: string(t.GetName()), Value: string(t.GetValue())})

@@ -166,7 +166,10 @@ func (c *change) completeUpload(p *indexpb.CompleteUpload) (*indexpb.Result, err
 	}
 	rec.Upload, rec.Parts, rec.Extents = p.GetUpload(), uint32(len(p.GetParts())), 0
 	rec.Owner, rec.StorageClass, rec.Meta, rec.Lock = stored.Owner, stored.StorageClass, stored.Meta, stored.Lock
-	w.name(rec, p.GetRandom())
+	rec.ContentKey = nil // the parts are stored under this key
+	if err := w.name(rec, p.GetRandom()); err != nil {
+		return nil, err
+	}
 	w.defaultLock(rec)
 	if err := c.tx.Set(c.keys().payload(c.bucket, key, rec.Seq), &indexpb.Payload{Parts: p.GetParts()}); err != nil {
 		return nil, err
@@ -179,14 +182,14 @@ func (c *change) completeUpload(p *indexpb.CompleteUpload) (*indexpb.Result, err
 
 // completedBefore answers a Complete of an upload that is not in progress.
 func (c *change) completedBefore(key string, upload id.Upload) (*indexpb.Result, error) {
-	head, err := c.head(c.bucket, key)
+	ch, err := c.chain([]byte(key))
 	if err != nil {
 		return nil, err
 	}
-	if head == nil || !bytes.Equal(head.Upload, upload[:]) {
+	if !bytes.Equal(ch.head.GetUpload(), upload[:]) {
 		return engine.Refuse(engine.NoSuchUpload), nil
 	}
-	return c.wrote(head, true), nil
+	return c.wrote(ch.head, true), nil
 }
 
 // abortUpload drops an upload. The content of its parts goes by way of the release queue.

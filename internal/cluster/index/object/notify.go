@@ -121,6 +121,11 @@ var (
 // tell puts an event into the outbox of each target that wants it. The change itself stands in the same batch, so that
 // neither is there without the other.
 func (c *change) tell(event, key string, rec *indexpb.Record) error {
+	return c.tellAt(event, key, rec, func() uint64 { return c.placeOf(event, rec) })
+}
+
+// tellAt is tell with another place for the event, which is asked for only if a target wants it.
+func (c *change) tellAt(event, key string, rec *indexpb.Record, place func() uint64) error {
 	if !c.state.Notifies {
 		return nil
 	}
@@ -141,7 +146,7 @@ func (c *change) tell(event, key string, rec *indexpb.Record) error {
 			continue
 		}
 		if seq == 0 {
-			seq = c.placeOf(event, rec)
+			seq = place()
 		}
 		told = append(told, r.Target)
 		if err := c.tx.Post(c.notification, r.Target, seq, c.event(event, r.ID, key, rec)); err != nil {

@@ -53,8 +53,17 @@ func (c SetProperties) ToPB(m *indexpb.Command) {
 }
 
 func (c *change) setProperties(p *indexpb.SetProperties) (*indexpb.Result, error) {
+	result, err := c.updateProperties(p)
+	if err != nil || engine.Code(result.GetCode()) != engine.OK {
+		return result, err
+	}
+	return result, c.touchFoldersAbove(string(p.GetKey())) // sync clients must learn of a new modification time
+}
+
+func (c *change) updateProperties(p *indexpb.SetProperties) (*indexpb.Result, error) {
 	return c.update(p.GetKey(), nil, "", func(rec *indexpb.Record) (engine.Code, error) {
-		if code := (&chain{c, string(p.GetKey()), rec}).mayChange(p.GetCondition(), false); code != engine.OK {
+		ch := &chain{change: c, key: string(p.GetKey()), head: rec}
+		if code := ch.mayChange(p.GetCondition(), false); code != engine.OK {
 			return code, nil
 		}
 		if locked(rec.GetLock(), c.tx.NotAfter(c.tx.Origin().GetTime()), false) {

@@ -55,9 +55,11 @@ func (c *change) correctWriteTime(rec *indexpb.Record) {
 func (w *write) put(p *indexpb.Put, extents int) (*indexpb.Result, error) {
 	rec := p.GetRecord()
 	rec.Upload, rec.Parts, rec.Extents = nil, 0, uint32(extents)
-	w.name(rec, p.GetRandom())
+	if err := w.name(rec, p.GetRandom()); err != nil {
+		return nil, err
+	}
 	w.defaultLock(rec)
-	if err := w.tx.Set(w.keys().payload(w.bucket, w.key, rec.Seq), p.GetPayload()); err != nil {
+	if err := w.tx.Set(w.keys().payloadOf(w.bucket, w.key, rec), p.GetPayload()); err != nil {
 		return nil, err
 	}
 	return w.finish(rec, w.created())
@@ -123,6 +125,9 @@ func (w *write) finish(rec *indexpb.Record, event string) (*indexpb.Result, erro
 		}
 	}
 	if err := w.push(rec); err != nil {
+		return nil, err
+	}
+	if err := w.settle(newContent); err != nil {
 		return nil, err
 	}
 	return w.wrote(rec, true), w.tell(event, w.key, rec)

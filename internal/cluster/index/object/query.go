@@ -85,6 +85,8 @@ type Answer struct {
 	Notification *Notification
 	Exported     *ExportPage
 	FileLocks    []FileLock
+	Nodes        []Node
+	Folders      []ExportedFolder
 }
 
 // Whole tells that all of the version's content is described in the answer.
@@ -132,6 +134,18 @@ func (v *View) Answer(q Query) (a Answer, of *id.Bucket, err error) {
 	case ExportQuery:
 		p, err := v.Export(q)
 		return Answer{Exported: &p}, &q.Bucket, err
+	case FolderQuery:
+		a.Nodes, err = v.Folder(q.Bucket, q.Path)
+		return a, &q.Bucket, err
+	case NodesQuery:
+		a.Nodes, err = v.Nodes(q.Bucket, q.IDs)
+		return a, &q.Bucket, err
+	case TrashQuery:
+		a.Nodes, err = v.Trash(q)
+		return a, &q.Bucket, err
+	case FolderExportQuery:
+		a.Folders, err = v.ExportFolders(q)
+		return a, &q.Bucket, err
 	default:
 		panic(fmt.Sprintf("index: ask query %T", q))
 	}
@@ -171,7 +185,7 @@ func (v *View) askVersion(q VersionQuery, a *Answer) (err error) {
 	}
 	a.Payload = &p
 	for _, ref := range p.Parts {
-		part, err := v.PartPayload(q.Bucket, q.Key, a.Version.Upload, ref)
+		part, err := v.PartPayload(q.Bucket, a.Version.ContentKey(), a.Version.Upload, ref)
 		if err != nil {
 			return contradiction(err)
 		}

@@ -138,7 +138,7 @@ func QueryFromPB(m *indexpb.Question) (Query, error) {
 			p.GetHold(),
 		}, nil
 	default:
-		return nil, fmt.Errorf("%w: a question of an unknown kind", engine.ErrFormat)
+		return treeQueryFromPB(m)
 	}
 }
 
@@ -186,6 +186,7 @@ func (a *Answer) ToPB(m *indexpb.Answer) {
 		m.PartPayloads = append(m.PartPayloads, payloadToPB(&a.PartPayloads[i]))
 	}
 	listingToPB(a, m)
+	treeAnswerToPB(a, m)
 	for i := range a.FileLocks {
 		m.FileLocks = append(m.FileLocks, a.FileLocks[i].toPB())
 	}
@@ -234,7 +235,7 @@ func entriesToPB(entries []ListEntry) []*indexpb.ListingEntry {
 	out := make([]*indexpb.ListingEntry, len(entries))
 	for i := range entries {
 		e := &entries[i]
-		out[i] = &indexpb.ListingEntry{Key: []byte(e.Key), Latest: e.Latest}
+		out[i] = &indexpb.ListingEntry{Key: []byte(e.Key), Latest: e.Latest, Folder: e.Folder.toPB()}
 		if !e.CommonPrefix {
 			out[i].Record = entryToPB(e)
 		}
@@ -249,7 +250,7 @@ func entriesToPB(entries []ListEntry) []*indexpb.ListingEntry {
 func entryToPB(e *ListEntry) *indexpb.Record {
 	v := Version{
 		Seq: e.ID.Seq(), ID: e.ID, DeleteMarker: e.DeleteMarker, Size: e.Size, ETag: e.ETag, Modified: e.Modified,
-		Meta: Meta{StorageClass: e.StorageClass, Owner: e.Owner}, ImportedAt: e.ImportedAt,
+		Meta: Meta{StorageClass: e.StorageClass, Owner: e.Owner}, ImportedAt: e.ImportedAt, Tree: TreeInfo{FileID: e.FileID},
 	}
 	p := recordToPB(&v)
 	if e.Algorithm != 0 {
@@ -275,6 +276,7 @@ func AnswerFromPB(q Query, m *indexpb.Answer, found bool) (a Answer, err error) 
 		}
 		a.PartPayloads = append(a.PartPayloads, p)
 	}
+	treeAnswerFromPB(m, &a)
 	has := true
 	switch q := q.(type) {
 	case VersionQuery:
@@ -342,6 +344,9 @@ func entriesFromPB(ps []*indexpb.ListingEntry) ([]ListEntry, error) {
 				return nil, err
 			}
 			e.Latest = p.GetLatest()
+		}
+		if p.GetFolder() != nil {
+			e.Folder = new(nodeFromPB(p.GetFolder()))
 		}
 		out = append(out, e)
 	}

@@ -54,9 +54,17 @@ func (c *change) rewrap(p *indexpb.Rewrap) (*indexpb.Result, error) {
 	return engine.Accept(), nil
 }
 
+// rewrapVersion looks in all chains of the key, since each may have a null version.
 func (c *change) rewrapVersion(e *indexpb.NewEnvelope) error {
-	_, err := c.update(e.GetKey(), e.GetVersionId(), "", func(rec *indexpb.Record) (engine.Code, error) {
-		return engine.OK, replaceEnvelope(rec, e)
+	_, _, err := c.findVersion(e.GetKey(), func(ch *chain) (*indexpb.Record, error) {
+		rec, err := ch.byID(id.Version(e.GetVersionId()))
+		if err != nil || rec == nil || rec.DeleteMarker {
+			return nil, err
+		}
+		if err := replaceEnvelope(rec, e); err != nil {
+			return nil, err
+		}
+		return nil, ch.rewrite(rec)
 	})
 	return err
 }

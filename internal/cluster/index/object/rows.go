@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -23,6 +24,13 @@ const (
 	tablePartData     = 'q' // bucket, key, upload, number, seq: the content of a part, also after the upload was completed
 	tableNotification = 'w' // bucket: whom it tells of what
 	tableFileLock     = 'l' // bucket, token
+
+	tableTreeHead    = 'H' // bucket, folder, name: as tableHead; and each subfolder that has a head below it
+	tableTreeVersion = 'V' // bucket, folder, name, ^seq: as tableVersion; and each subfolder, see subfolderRow
+	tableTreeNull    = 'N' // bucket, folder, name: as tableNull
+	tableFolder      = 'D' // bucket, folder
+	tableNode        = 'F' // bucket, id: where a file or a folder is
+	tableTrash       = 'T' // bucket, ^seq: the deletions that can be undone, newest first
 )
 
 // Tables are those that the objects write.
@@ -37,6 +45,12 @@ func Tables() []engine.Table {
 		{Byte: tablePartData, Name: "part payloads", Value: engine.Message[indexpb.Payload]},
 		{Byte: tableNotification, Name: "notifications", Value: engine.Message[indexpb.Notification]},
 		{Byte: tableFileLock, Name: "file locks", Value: engine.Message[indexpb.FileLock]},
+		{Byte: tableTreeHead, Name: "tree heads", Value: engine.Message[indexpb.Record]},
+		{Byte: tableTreeVersion, Name: "tree versions", Value: engine.Message[indexpb.Record]},
+		{Byte: tableTreeNull, Name: "tree null versions"},
+		{Byte: tableFolder, Name: "folders", Value: engine.Message[indexpb.Folder]},
+		{Byte: tableNode, Name: "nodes", Value: engine.Message[indexpb.Node]},
+		{Byte: tableTrash, Name: "trash", Value: engine.Message[indexpb.Deletion]},
 	}
 }
 
@@ -56,6 +70,30 @@ func (k keyspace) version(b id.Bucket, key string, seq uint64) []byte {
 
 func (k keyspace) payload(b id.Bucket, key string, seq uint64) []byte {
 	return binary.BigEndian.AppendUint64(k.OfText(tablePayload, b, key), seq)
+}
+
+// contentOf is the key and the seq under which the payload of a version of key is stored.
+func contentOf(key string, rec *indexpb.Record) (string, uint64) {
+	if len(rec.GetContentKey()) > 0 {
+		key = string(rec.GetContentKey())
+	}
+	return key, cmp.Or(rec.GetContentSeq(), rec.GetSeq())
+}
+
+// payloadOf is the payload row of a version of key.
+func (k keyspace) payloadOf(b id.Bucket, key string, rec *indexpb.Record) []byte {
+	key, seq := contentOf(key, rec)
+	return k.payload(b, key, seq)
+}
+
+// numbered is a row, or the beginning of rows, in a table that is ordered by a number within its bucket.
+func (k keyspace) numbered(table byte, b id.Bucket, number uint64) []byte {
+	return binary.BigEndian.AppendUint64(k.InBucket(table, b), number)
+}
+
+// entry is the row of a name in a folder, or the beginning of its rows.
+func (k keyspace) entry(table byte, b id.Bucket, folder uint64, name string) []byte {
+	return engine.AppendText(k.numbered(table, b, folder), name)
 }
 
 func (k keyspace) ofUpload(table byte, b id.Bucket, key string, u id.Upload) []byte {
@@ -107,13 +145,11 @@ func (r rows) record(key []byte) (*indexpb.Record, error) {
 	return m, err
 }
 
-func (r rows) head(b id.Bucket, key string) (*indexpb.Record, error) {
-	return r.record(r.OfText(tableHead, b, key))
-}
+func (r rows) head(at address) (*indexpb.Record, error) { return r.record(r.keys().headRow(at)) }
 
 // nullSeq is the place of the null version while it is not the head, 0 when there is none.
-func (r rows) nullSeq(b id.Bucket, key string) (uint64, error) {
-	raw, err := r.Get(r.OfText(tableNull, b, key))
+func (r rows) nullSeq(at address) (uint64, error) {
+	raw, err := r.Get(r.keys().nullRow(at))
 	if errors.Is(err, kv.ErrNotFound) {
 		return 0, nil
 	}
@@ -127,29 +163,40 @@ func (r rows) nullSeq(b id.Bucket, key string) (uint64, error) {
 }
 
 // firstOther is the newest version of the key among those that are not its head, nil when there is none.
-func (r rows) firstOther(b id.Bucket, key string) (rec *indexpb.Record, err error) {
-	prefix := r.OfText(tableVersion, b, key)
-	err = r.Walk(prefix, kv.PrefixEnd(prefix), func(_, value []byte) (bool, error) {
-		rec = new(indexpb.Record)
-		return false, engine.Decode(value, rec)
+func (r rows) firstOther(at address) (first *indexpb.Record, err error) {
+	err = r.eachOther(at, aboveAllSeqs, func(rec *indexpb.Record) (bool, error) {
+		first = rec
+		return false, nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return rec, nil
+	return first, err
+}
+
+// aboveAllSeqs is higher than the seq of any version.
+const aboveAllSeqs = ^uint64(0)
+
+// eachOther visits the versions that are not the head and whose seq is lower than below, the newest first.
+func (r rows) eachOther(at address, below uint64, visit func(*indexpb.Record) (more bool, err error)) error {
+	end := kv.PrefixEnd(r.keys().otherRows(at))
+	return r.Walk(r.keys().otherRow(at, below-1), end, func(_, value []byte) (bool, error) {
+		rec := new(indexpb.Record)
+		if err := engine.Decode(value, rec); err != nil {
+			return false, err
+		}
+		return visit(rec)
+	})
 }
 
 // otherByID finds a version that is not the head, nil when there is none.
-func (r rows) otherByID(b id.Bucket, key string, v id.Version) (*indexpb.Record, error) {
+func (r rows) otherByID(at address, v id.Version) (*indexpb.Record, error) {
 	seq := v.Seq()
 	if v.IsNull() {
 		var err error
-		if seq, err = r.nullSeq(b, key); err != nil || seq == 0 {
+		if seq, err = r.nullSeq(at); err != nil || seq == 0 {
 			return nil, err
 		}
 	}
-	rec, err := r.record(r.keys().version(b, key, seq))
-	if err != nil || rec == nil || recordID(rec) != v {
+	rec, err := r.record(r.keys().otherRow(at, seq))
+	if err != nil || !at.hasID(rec, v) {
 		return nil, err
 	}
 	return rec, nil

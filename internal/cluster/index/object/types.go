@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -82,7 +83,15 @@ type Version struct {
 	// ImportedAt is when a migration wrote the version, whose Modified is then its date in the source. It is zero for
 	// what clients write. It needs format.Five.
 	ImportedAt time.Time
+	Tree       TreeInfo // zero in a flat bucket
 }
+
+// ContentKey is the key that the version was written to. Its payload and its parts are stored under that key, and its
+// envelope is bound to it.
+func (v *Version) ContentKey() string { return cmp.Or(v.Tree.ContentKey, v.Key) }
+
+// ContentSeq is the seq under which the version's payload is stored.
+func (v *Version) ContentSeq() uint64 { return cmp.Or(v.Tree.ContentSeq, v.Seq) }
 
 // Payload is the content of a version or of a part: either inline, or extents, or parts (in order).
 type Payload struct {

@@ -16,17 +16,18 @@ func (c *change) update(
 	if !soundKey(key) || version != nil && len(version) != len(id.Version{}) {
 		return engine.Refuse(engine.Invalid), nil
 	}
-	ch, err := c.chain(key)
-	if err != nil {
-		return nil, err
-	}
-	rec := ch.head
-	if version != nil {
-		if rec, err = ch.byID(id.Version(version)); err != nil {
-			return nil, err
+	ch, rec, err := c.findVersion(key, func(ch *chain) (*indexpb.Record, error) {
+		if version != nil {
+			return ch.byID(id.Version(version))
 		}
-	}
+		if ch.at.deletion != nil {
+			return nil, nil
+		}
+		return ch.head, nil
+	})
 	switch {
+	case err != nil:
+		return nil, err
 	case rec == nil:
 		return engine.Refuse(engine.NotFound), nil
 	case rec.DeleteMarker:
@@ -35,10 +36,11 @@ func (c *change) update(
 	if code, err := alter(rec); err != nil || code != engine.OK {
 		return engine.Refuse(code), err
 	}
+	result := c.wrote(rec, ch.isHead(rec) && ch.at.deletion == nil)
 	if err := ch.rewrite(rec); err != nil || event == "" {
-		return c.wrote(rec, ch.isHead(rec)), err
+		return result, err
 	}
-	return c.wrote(rec, ch.isHead(rec)), c.tell(event, ch.key, rec)
+	return result, c.tell(event, ch.key, rec)
 }
 
 func (ch *chain) isHead(rec *indexpb.Record) bool { return ch.head != nil && ch.head.Seq == rec.Seq }
@@ -46,9 +48,9 @@ func (ch *chain) isHead(rec *indexpb.Record) bool { return ch.head != nil && ch.
 // rewrite writes a version in the place where it stands.
 func (ch *chain) rewrite(rec *indexpb.Record) error {
 	if ch.isHead(rec) {
-		return ch.tx.Set(ch.OfText(tableHead, ch.bucket, ch.key), rec)
+		return ch.tx.Set(ch.keys().headRow(ch.at), rec)
 	}
-	return ch.tx.Set(ch.keys().version(ch.bucket, ch.key, rec.Seq), rec)
+	return ch.tx.Set(ch.keys().otherRow(ch.at, rec.Seq), rec)
 }
 
 func (c *change) setTags(p *indexpb.SetTags) (*indexpb.Result, error) {

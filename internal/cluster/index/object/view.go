@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 
@@ -20,55 +21,67 @@ func NewView(space kv.Space, r kv.Reader) View { return View{rows{engine.NewView
 // Latest is the newest version of the key. Without one the error is ErrNotFound. When it is a delete marker, the marker
 // is returned with an error that is both ErrNotFound and ErrDeleteMarker.
 func (v *View) Latest(b id.Bucket, key string) (Version, error) {
-	rec, err := v.head(b, key)
+	rec, err := v.head(flatAddress(b, key)) // first, so that a hit in a flat bucket takes one read
+	if err == nil && rec == nil {
+		rec, err = v.latestWithoutFlatHead(b, key)
+	}
+	if err != nil || rec == nil {
+		return Version{}, cmp.Or(err, engine.ErrNotFound)
+	}
+	found, err := v.version(b, key, rec, true)
+	if err == nil && found.DeleteMarker {
+		err = ErrLatestIsMarker
+	}
+	return found, err
+}
+
+func (v *View) latestWithoutFlatHead(b id.Bucket, key string) (*indexpb.Record, error) {
+	state, err := v.State(b)
 	if err != nil {
-		return Version{}, err
+		return nil, err
 	}
-	if rec != nil {
-		return v.version(b, key, rec, true)
-	}
-	state, err := v.Stats(b)
+	at, err := v.currentAddress(b, state.Tree, key)
 	if err != nil {
-		return Version{}, err
+		return nil, err
 	}
-	if state.Versions == state.Objects {
-		return Version{}, engine.ErrNotFound
+	if at.inTree {
+		if head, err := v.head(at); head != nil || err != nil {
+			return head, err
+		}
 	}
-	if rec, err = v.firstOther(b, key); err != nil {
-		return Version{}, err
+	switch {
+	case state.Versions == state.Objects:
+		return nil, nil
+	case !at.inTree:
+		return v.firstOther(at)
 	}
-	if rec == nil {
-		return Version{}, engine.ErrNotFound
-	}
-	marker, err := v.version(b, key, rec, true)
+	all, err := v.addresses(b, state.Tree, key)
 	if err != nil {
-		return Version{}, err
+		return nil, err
 	}
-	return marker, ErrLatestIsMarker
+	return v.newest(all)
 }
 
 // ByID is one version of the key. Without it the error is ErrNotFound. A delete marker is returned with
 // ErrDeleteMarker.
 func (v *View) ByID(b id.Bucket, key string, want id.Version) (Version, error) {
-	rec, err := v.head(b, key)
+	state, err := v.State(b)
 	if err != nil {
 		return Version{}, err
 	}
-	if rec != nil && recordID(rec) == want {
-		return v.version(b, key, rec, true)
-	}
-	hasHead := rec != nil
-	if rec, err = v.otherByID(b, key, want); err != nil {
-		return Version{}, err
-	}
-	if rec == nil {
-		return Version{}, engine.ErrNotFound
-	}
-	latest, err := v.isNewest(b, key, rec, hasHead)
+	all, err := v.addresses(b, state.Tree, key)
 	if err != nil {
 		return Version{}, err
 	}
-	found, err := v.version(b, key, rec, latest)
+	_, rec, err := v.findByID(all, want)
+	if err != nil || rec == nil {
+		return Version{}, cmp.Or(err, engine.ErrNotFound)
+	}
+	newest, err := v.newest(all)
+	if err != nil {
+		return Version{}, err
+	}
+	found, err := v.version(b, key, rec, rec.Seq == newest.GetSeq())
 	if err == nil && found.DeleteMarker {
 		err = ErrDeleteMarker
 	}
@@ -80,7 +93,7 @@ func (v *View) isNewest(b id.Bucket, key string, rec *indexpb.Record, hasHead bo
 	if hasHead || !rec.DeleteMarker {
 		return false, nil
 	}
-	first, err := v.firstOther(b, key)
+	first, err := v.firstOther(flatAddress(b, key))
 	return first != nil && first.Seq == rec.Seq, err
 }
 
@@ -103,7 +116,7 @@ func (v *View) Payload(of Version) (Payload, error) {
 	if of.DeleteMarker {
 		return Payload{}, ErrDeleteMarker
 	}
-	return v.payload(v.keys().payload(of.Bucket, of.Key, of.Seq))
+	return v.payload(v.keys().payload(of.Bucket, of.ContentKey(), of.ContentSeq()))
 }
 
 // PartPayload is the content of a part: of an upload in progress, or, with Version.Upload, of a version that it made.

@@ -639,8 +639,10 @@ type Bucket struct {
 	Notification  []byte                 `protobuf:"bytes,7,opt,name=notification,proto3" json:"notification,omitempty"`       // as the index stores it; absent: it tells nobody anything
 	Segments      [][]byte               `protobuf:"bytes,8,rep,name=segments,proto3" json:"segments,omitempty"`               // SegmentPage
 	Counts        *Counts                `protobuf:"bytes,9,opt,name=counts,proto3" json:"counts,omitempty"`
-	Unread        uint64                 `protobuf:"varint,10,opt,name=unread,proto3" json:"unread,omitempty"` // as in Segment
-	Items         [][]byte               `protobuf:"bytes,11,rep,name=items,proto3" json:"items,omitempty"`    // ItemRunPage
+	Unread        uint64                 `protobuf:"varint,10,opt,name=unread,proto3" json:"unread,omitempty"`                           // as in Segment
+	Items         [][]byte               `protobuf:"bytes,11,rep,name=items,proto3" json:"items,omitempty"`                              // ItemRunPage
+	LastNumber    uint64                 `protobuf:"varint,12,opt,name=last_number,json=lastNumber,proto3" json:"last_number,omitempty"` // of a tree, as in the index; 0: the bucket is flat
+	Folders       [][]byte               `protobuf:"bytes,13,rep,name=folders,proto3" json:"folders,omitempty"`                          // FolderPage
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -752,6 +754,64 @@ func (x *Bucket) GetItems() [][]byte {
 	return nil
 }
 
+func (x *Bucket) GetLastNumber() uint64 {
+	if x != nil {
+		return x.LastNumber
+	}
+	return 0
+}
+
+func (x *Bucket) GetFolders() [][]byte {
+	if x != nil {
+		return x.Folders
+	}
+	return nil
+}
+
+type FolderPage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Folders       [][]byte               `protobuf:"bytes,1,rep,name=folders,proto3" json:"folders,omitempty"` // as the index exports them
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FolderPage) Reset() {
+	*x = FolderPage{}
+	mi := &file_backup_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FolderPage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FolderPage) ProtoMessage() {}
+
+func (x *FolderPage) ProtoReflect() protoreflect.Message {
+	mi := &file_backup_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FolderPage.ProtoReflect.Descriptor instead.
+func (*FolderPage) Descriptor() ([]byte, []int) {
+	return file_backup_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *FolderPage) GetFolders() [][]byte {
+	if x != nil {
+		return x.Folders
+	}
+	return nil
+}
+
 type ObjectLock struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Mode          uint32                 `protobuf:"varint,1,opt,name=mode,proto3" json:"mode,omitempty"`
@@ -763,7 +823,7 @@ type ObjectLock struct {
 
 func (x *ObjectLock) Reset() {
 	*x = ObjectLock{}
-	mi := &file_backup_proto_msgTypes[10]
+	mi := &file_backup_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -775,7 +835,7 @@ func (x *ObjectLock) String() string {
 func (*ObjectLock) ProtoMessage() {}
 
 func (x *ObjectLock) ProtoReflect() protoreflect.Message {
-	mi := &file_backup_proto_msgTypes[10]
+	mi := &file_backup_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -788,7 +848,7 @@ func (x *ObjectLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectLock.ProtoReflect.Descriptor instead.
 func (*ObjectLock) Descriptor() ([]byte, []int) {
-	return file_backup_proto_rawDescGZIP(), []int{10}
+	return file_backup_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ObjectLock) GetMode() uint32 {
@@ -821,7 +881,7 @@ type SegmentPage struct {
 
 func (x *SegmentPage) Reset() {
 	*x = SegmentPage{}
-	mi := &file_backup_proto_msgTypes[11]
+	mi := &file_backup_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -833,7 +893,7 @@ func (x *SegmentPage) String() string {
 func (*SegmentPage) ProtoMessage() {}
 
 func (x *SegmentPage) ProtoReflect() protoreflect.Message {
-	mi := &file_backup_proto_msgTypes[11]
+	mi := &file_backup_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -846,7 +906,7 @@ func (x *SegmentPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SegmentPage.ProtoReflect.Descriptor instead.
 func (*SegmentPage) Descriptor() ([]byte, []int) {
-	return file_backup_proto_rawDescGZIP(), []int{11}
+	return file_backup_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SegmentPage) GetSegments() []*Segment {
@@ -870,7 +930,7 @@ type Segment struct {
 
 func (x *Segment) Reset() {
 	*x = Segment{}
-	mi := &file_backup_proto_msgTypes[12]
+	mi := &file_backup_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -882,7 +942,7 @@ func (x *Segment) String() string {
 func (*Segment) ProtoMessage() {}
 
 func (x *Segment) ProtoReflect() protoreflect.Message {
-	mi := &file_backup_proto_msgTypes[12]
+	mi := &file_backup_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -895,7 +955,7 @@ func (x *Segment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Segment.ProtoReflect.Descriptor instead.
 func (*Segment) Descriptor() ([]byte, []int) {
-	return file_backup_proto_rawDescGZIP(), []int{12}
+	return file_backup_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Segment) GetDigest() []byte {
@@ -942,7 +1002,7 @@ type VersionPage struct {
 
 func (x *VersionPage) Reset() {
 	*x = VersionPage{}
-	mi := &file_backup_proto_msgTypes[13]
+	mi := &file_backup_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -954,7 +1014,7 @@ func (x *VersionPage) String() string {
 func (*VersionPage) ProtoMessage() {}
 
 func (x *VersionPage) ProtoReflect() protoreflect.Message {
-	mi := &file_backup_proto_msgTypes[13]
+	mi := &file_backup_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -967,7 +1027,7 @@ func (x *VersionPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionPage.ProtoReflect.Descriptor instead.
 func (*VersionPage) Descriptor() ([]byte, []int) {
-	return file_backup_proto_rawDescGZIP(), []int{13}
+	return file_backup_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *VersionPage) GetVersions() []*Version {
@@ -991,7 +1051,7 @@ type Version struct {
 
 func (x *Version) Reset() {
 	*x = Version{}
-	mi := &file_backup_proto_msgTypes[14]
+	mi := &file_backup_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1003,7 +1063,7 @@ func (x *Version) String() string {
 func (*Version) ProtoMessage() {}
 
 func (x *Version) ProtoReflect() protoreflect.Message {
-	mi := &file_backup_proto_msgTypes[14]
+	mi := &file_backup_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1016,7 +1076,7 @@ func (x *Version) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Version.ProtoReflect.Descriptor instead.
 func (*Version) Descriptor() ([]byte, []int) {
-	return file_backup_proto_rawDescGZIP(), []int{14}
+	return file_backup_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Version) GetKey() []byte {
@@ -1070,7 +1130,7 @@ type ItemRunPage struct {
 
 func (x *ItemRunPage) Reset() {
 	*x = ItemRunPage{}
-	mi := &file_backup_proto_msgTypes[15]
+	mi := &file_backup_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1082,7 +1142,7 @@ func (x *ItemRunPage) String() string {
 func (*ItemRunPage) ProtoMessage() {}
 
 func (x *ItemRunPage) ProtoReflect() protoreflect.Message {
-	mi := &file_backup_proto_msgTypes[15]
+	mi := &file_backup_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1095,7 +1155,7 @@ func (x *ItemRunPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemRunPage.ProtoReflect.Descriptor instead.
 func (*ItemRunPage) Descriptor() ([]byte, []int) {
-	return file_backup_proto_rawDescGZIP(), []int{15}
+	return file_backup_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ItemRunPage) GetRuns() []*ItemRun {
@@ -1116,7 +1176,7 @@ type ItemRun struct {
 
 func (x *ItemRun) Reset() {
 	*x = ItemRun{}
-	mi := &file_backup_proto_msgTypes[16]
+	mi := &file_backup_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1128,7 +1188,7 @@ func (x *ItemRun) String() string {
 func (*ItemRun) ProtoMessage() {}
 
 func (x *ItemRun) ProtoReflect() protoreflect.Message {
-	mi := &file_backup_proto_msgTypes[16]
+	mi := &file_backup_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1141,7 +1201,7 @@ func (x *ItemRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemRun.ProtoReflect.Descriptor instead.
 func (*ItemRun) Descriptor() ([]byte, []int) {
-	return file_backup_proto_rawDescGZIP(), []int{16}
+	return file_backup_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ItemRun) GetContent() []byte {
@@ -1167,7 +1227,7 @@ type ItemPage struct {
 
 func (x *ItemPage) Reset() {
 	*x = ItemPage{}
-	mi := &file_backup_proto_msgTypes[17]
+	mi := &file_backup_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1179,7 +1239,7 @@ func (x *ItemPage) String() string {
 func (*ItemPage) ProtoMessage() {}
 
 func (x *ItemPage) ProtoReflect() protoreflect.Message {
-	mi := &file_backup_proto_msgTypes[17]
+	mi := &file_backup_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1192,7 +1252,7 @@ func (x *ItemPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemPage.ProtoReflect.Descriptor instead.
 func (*ItemPage) Descriptor() ([]byte, []int) {
-	return file_backup_proto_rawDescGZIP(), []int{17}
+	return file_backup_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ItemPage) GetItems() []*Item {
@@ -1214,7 +1274,7 @@ type Item struct {
 
 func (x *Item) Reset() {
 	*x = Item{}
-	mi := &file_backup_proto_msgTypes[18]
+	mi := &file_backup_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1226,7 +1286,7 @@ func (x *Item) String() string {
 func (*Item) ProtoMessage() {}
 
 func (x *Item) ProtoReflect() protoreflect.Message {
-	mi := &file_backup_proto_msgTypes[18]
+	mi := &file_backup_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1239,7 +1299,7 @@ func (x *Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Item.ProtoReflect.Descriptor instead.
 func (*Item) Descriptor() ([]byte, []int) {
-	return file_backup_proto_rawDescGZIP(), []int{18}
+	return file_backup_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Item) GetPartition() []byte {
@@ -1279,7 +1339,7 @@ type PartPage struct {
 
 func (x *PartPage) Reset() {
 	*x = PartPage{}
-	mi := &file_backup_proto_msgTypes[19]
+	mi := &file_backup_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1291,7 +1351,7 @@ func (x *PartPage) String() string {
 func (*PartPage) ProtoMessage() {}
 
 func (x *PartPage) ProtoReflect() protoreflect.Message {
-	mi := &file_backup_proto_msgTypes[19]
+	mi := &file_backup_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1304,7 +1364,7 @@ func (x *PartPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartPage.ProtoReflect.Descriptor instead.
 func (*PartPage) Descriptor() ([]byte, []int) {
-	return file_backup_proto_rawDescGZIP(), []int{19}
+	return file_backup_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PartPage) GetPayloads() [][]byte {
@@ -1366,7 +1426,7 @@ const file_backup_proto_rawDesc = "" +
 	"\x05value\x18\x03 \x01(\fR\x05value\"=\n" +
 	"\n" +
 	"BucketPage\x12/\n" +
-	"\abuckets\x18\x01 \x03(\v2\x15.grange.backup.BucketR\abuckets\"\xce\x02\n" +
+	"\abuckets\x18\x01 \x03(\v2\x15.grange.backup.BucketR\abuckets\"\x89\x03\n" +
 	"\x06Bucket\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x19\n" +
@@ -1381,7 +1441,13 @@ const file_backup_proto_rawDesc = "" +
 	"\x06counts\x18\t \x01(\v2\x15.grange.backup.CountsR\x06counts\x12\x16\n" +
 	"\x06unread\x18\n" +
 	" \x01(\x04R\x06unread\x12\x14\n" +
-	"\x05items\x18\v \x03(\fR\x05items\"J\n" +
+	"\x05items\x18\v \x03(\fR\x05items\x12\x1f\n" +
+	"\vlast_number\x18\f \x01(\x04R\n" +
+	"lastNumber\x12\x18\n" +
+	"\afolders\x18\r \x03(\fR\afolders\"&\n" +
+	"\n" +
+	"FolderPage\x12\x18\n" +
+	"\afolders\x18\x01 \x03(\fR\afolders\"J\n" +
 	"\n" +
 	"ObjectLock\x12\x12\n" +
 	"\x04mode\x18\x01 \x01(\rR\x04mode\x12\x12\n" +
@@ -1431,7 +1497,7 @@ func file_backup_proto_rawDescGZIP() []byte {
 	return file_backup_proto_rawDescData
 }
 
-var file_backup_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_backup_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_backup_proto_goTypes = []any{
 	(*Directory)(nil),     // 0: grange.backup.Directory
 	(*Index)(nil),         // 1: grange.backup.Index
@@ -1443,29 +1509,30 @@ var file_backup_proto_goTypes = []any{
 	(*CatalogRecord)(nil), // 7: grange.backup.CatalogRecord
 	(*BucketPage)(nil),    // 8: grange.backup.BucketPage
 	(*Bucket)(nil),        // 9: grange.backup.Bucket
-	(*ObjectLock)(nil),    // 10: grange.backup.ObjectLock
-	(*SegmentPage)(nil),   // 11: grange.backup.SegmentPage
-	(*Segment)(nil),       // 12: grange.backup.Segment
-	(*VersionPage)(nil),   // 13: grange.backup.VersionPage
-	(*Version)(nil),       // 14: grange.backup.Version
-	(*ItemRunPage)(nil),   // 15: grange.backup.ItemRunPage
-	(*ItemRun)(nil),       // 16: grange.backup.ItemRun
-	(*ItemPage)(nil),      // 17: grange.backup.ItemPage
-	(*Item)(nil),          // 18: grange.backup.Item
-	(*PartPage)(nil),      // 19: grange.backup.PartPage
+	(*FolderPage)(nil),    // 10: grange.backup.FolderPage
+	(*ObjectLock)(nil),    // 11: grange.backup.ObjectLock
+	(*SegmentPage)(nil),   // 12: grange.backup.SegmentPage
+	(*Segment)(nil),       // 13: grange.backup.Segment
+	(*VersionPage)(nil),   // 14: grange.backup.VersionPage
+	(*Version)(nil),       // 15: grange.backup.Version
+	(*ItemRunPage)(nil),   // 16: grange.backup.ItemRunPage
+	(*ItemRun)(nil),       // 17: grange.backup.ItemRun
+	(*ItemPage)(nil),      // 18: grange.backup.ItemPage
+	(*Item)(nil),          // 19: grange.backup.Item
+	(*PartPage)(nil),      // 20: grange.backup.PartPage
 }
 var file_backup_proto_depIdxs = []int32{
 	2,  // 0: grange.backup.Index.packs:type_name -> grange.backup.Pack
 	5,  // 1: grange.backup.Backup.counts:type_name -> grange.backup.Counts
 	7,  // 2: grange.backup.CatalogPage.records:type_name -> grange.backup.CatalogRecord
 	9,  // 3: grange.backup.BucketPage.buckets:type_name -> grange.backup.Bucket
-	10, // 4: grange.backup.Bucket.lock:type_name -> grange.backup.ObjectLock
+	11, // 4: grange.backup.Bucket.lock:type_name -> grange.backup.ObjectLock
 	5,  // 5: grange.backup.Bucket.counts:type_name -> grange.backup.Counts
-	12, // 6: grange.backup.SegmentPage.segments:type_name -> grange.backup.Segment
+	13, // 6: grange.backup.SegmentPage.segments:type_name -> grange.backup.Segment
 	5,  // 7: grange.backup.Segment.counts:type_name -> grange.backup.Counts
-	14, // 8: grange.backup.VersionPage.versions:type_name -> grange.backup.Version
-	16, // 9: grange.backup.ItemRunPage.runs:type_name -> grange.backup.ItemRun
-	18, // 10: grange.backup.ItemPage.items:type_name -> grange.backup.Item
+	15, // 8: grange.backup.VersionPage.versions:type_name -> grange.backup.Version
+	17, // 9: grange.backup.ItemRunPage.runs:type_name -> grange.backup.ItemRun
+	19, // 10: grange.backup.ItemPage.items:type_name -> grange.backup.Item
 	11, // [11:11] is the sub-list for method output_type
 	11, // [11:11] is the sub-list for method input_type
 	11, // [11:11] is the sub-list for extension type_name
@@ -1484,7 +1551,7 @@ func file_backup_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_backup_proto_rawDesc), len(file_backup_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
