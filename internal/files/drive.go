@@ -47,6 +47,8 @@ type Info struct {
 	Properties map[string]string
 
 	version     id.Version
+	file        object.NodeID // 0 for a folder, and in a flat bucket
+	folder      *object.Node  // nil unless the listing has told it
 	placeholder string
 	replacing   bool
 	movingTo    string
@@ -74,9 +76,11 @@ func (t *Tree) info(e *object.ListEntry) *Info {
 	v := object.Version{Modified: cmp.Or(e.Modified, t.Bucket.Created), Meta: *cmp.Or(e.Meta, &object.Meta{})}
 	i := &Info{Path: e.Key[len(t.root):], Modified: Changed(&v), Stored: v.Modified, Properties: v.Meta.Properties}
 	i.movingTo, i.movingOver = v.Meta.User[movingKey], v.Meta.User[movingOverKey]
+	i.folder = e.Folder
 	i.replacing = v.Meta.User[replacingKey] != ""
 	if !IsFolder(i.Path) {
 		i.Size, i.ETag, i.MediaType, i.version = e.Size, e.ETag, v.Meta.Headers["content-type"], e.ID
+		i.file = e.FileID
 		i.Checksum = ChecksumOf(&v.Meta, e.Size)
 		if e.Size == 0 {
 			i.placeholder = v.Meta.User[placeholderKey]
@@ -241,7 +245,7 @@ func (t *Tree) deleteOne(ctx context.Context, path string, c object.Condition) e
 	if _, err := t.store.DeleteObject(ctx, t.Bucket, o); err != nil {
 		return err
 	}
-	return t.unlockAt(ctx, path)
+	return t.endDelete(ctx, path)
 }
 
 // Description is what SetProperties changes.
@@ -269,9 +273,6 @@ func (t *Tree) SetProperties(ctx context.Context, path string, d Description) er
 	})
 	if errors.Is(err, store.ErrQuota) {
 		return ErrProperties
-	}
-	if err == nil && !d.Modified.IsZero() {
-		t.noteNewDate(ctx, path)
 	}
 	return err
 }

@@ -1,9 +1,10 @@
 // Package files is what people mean by their files, whoever shows them: folders, earlier versions, a trash, uploads
 // that go on after a break, and links for people without an account.
 //
-// Files keep nothing of their own kind. A file is an object, a folder is a prefix that ends in "/", and the trash is
-// the objects whose latest version is a delete marker. So every S3 client sees the same. Links are records in the
-// bucket "_files"; a folder's name and its shares are a document of its bucket: see docs/formats/files.md.
+// A file is an object, and a folder is a prefix that ends in "/", so every S3 client sees the same. The buckets of
+// members' folders are trees, in which files and folders have lasting ids (see object.Move). Sites, plain S3 buckets
+// and all buckets before format 6 have none, and are changed file by file. Links are records in the bucket "_files"; a
+// folder's name and its shares are a document of its bucket: see docs/formats/files.md.
 //
 // A [Tree] is a bucket, or a part of one, as somebody may use it. It asks access.Decide before all that it does, with
 // the actions of S3: what a bucket's policy denies to its account is denied here, too. The rights of a group's members
@@ -78,8 +79,7 @@ type Files struct {
 	// largeListings bounds how many large folders are sorted at a time.
 	largeListings *semaphore.Weighted
 	drafts        *admission.Allotment // KiB of the spool
-	digests       *lru.Cache[digestKey, folderDigest]
-	paths         *lru.Cache[pathKey, cachedPath]
+	paths         *lru.Cache[pathKey, string]
 }
 
 // New puts Files together. It starts nothing.
@@ -91,7 +91,7 @@ func New(o Options) *Files {
 		o: o, visits: visits{of: map[string]int{}}, archives: semaphore.NewWeighted(ArchiveMemory),
 		largeListings: semaphore.NewWeighted(maxLargeListings),
 		drafts:        admission.NewAllotment(SpoolBytes>>10, SpoolBytes>>12),
-		digests:       newDigestCache(), paths: newPathCache(),
+		paths:         newPathCache(),
 	}
 	return f
 }

@@ -160,10 +160,10 @@ func TestDeletedFilesComeBackUntilTheTrashIsEmptied(t *testing.T) {
 	}
 	w.lists("a ab d/")(w.tree().Trash(ctx, "", ""))
 	w.is(w.tree().Remove(ctx), store.ErrNotEmpty)
-	w.is(w.tree().Undelete(ctx, "a"), nil)
+	w.is(w.tree().Undelete(ctx, "a", 0), nil)
 	w.is(w.tree().EmptyTrash(ctx), nil)
 	w.lists("")(w.tree().Trash(ctx, "", ""))
-	w.is(w.tree().Undelete(ctx, "d/"), ErrNotFound)
+	w.is(w.tree().Undelete(ctx, "d/", 0), ErrNotFound)
 	w.holds(w.tree(), "a=a")
 	w.is(errors.Join(w.tree().Delete(ctx, "a"), w.tree().EmptyTrash(ctx), w.tree().Remove(ctx)), nil)
 }
@@ -174,7 +174,7 @@ func TestRestoreThatWasAcknowledgedOutlastsEmptyingTheTrash(t *testing.T) {
 	var restored error
 	both := []func(*Tree){
 		func(t *Tree) { w.is(t.EmptyTrash(ctx), nil) },
-		func(t *Tree) { restored = t.Undelete(ctx, "a") },
+		func(t *Tree) { restored = t.Undelete(ctx, "a", 0) },
 	}
 	for outer := range both {
 		for step, left := 1, 0; left <= 0; step++ {
@@ -226,7 +226,7 @@ func TestFolderOfManyPagesGoesAndComesBackWhole(t *testing.T) {
 	}
 	w.is(tree.Delete(ctx, "d/"), nil)
 	left, trashed := count(tree.List), count(tree.Trash)
-	w.is(tree.Undelete(ctx, "d/"), nil)
+	w.is(tree.Undelete(ctx, "d/", 0), nil)
 	if back := count(tree.List); left != 0 || trashed != many || back != many {
 		t.Errorf("of %d, %d were left, %d in the trash, and %d came back", many, left, trashed, back)
 	}

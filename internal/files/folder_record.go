@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/object"
 	"grange/internal/lib/barrier"
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
@@ -32,14 +33,21 @@ type folderRecord struct {
 	Shares  []shareRecord `json:"shares,omitempty"`
 	// FormerShare is the key of the share that was handed over as this folder. It needs format 6.
 	FormerShare string `json:"former_share,omitempty"`
+	// HasIDs says that the bucket is a tree, and that its shares and links name their files by id. It needs format 6.
+	HasIDs bool `json:"has_ids,omitempty"`
 }
 
 // shareRecord is a shared file or folder with all its recipients.
 type shareRecord struct {
 	// Key is the random part of the folder ID. It stays when the path changes.
-	Key    string       `json:"key"`
-	Path   string       `json:"path"`
-	Grants []shareGrant `json:"grants"`
+	Key string `json:"key"`
+	// Path is where the file or folder is. With a Node it is where that was last seen.
+	Path string `json:"path"`
+	// Node is the id of the file or folder, if the bucket has ids and Path is not empty.
+	Node object.NodeID `json:"node,omitempty"`
+	// Missing is when Node was found to be deleted. The share is not listed then, and returns with its file.
+	Missing time.Time    `json:"missing,omitzero"`
+	Grants  []shareGrant `json:"grants"`
 	// Left are the ids of the people who have left the share, though a group of theirs still has it.
 	Left []string `json:"left,omitempty"`
 	// Ends is set while an editor has moved the file aside to save it. The share ends then, unless a new file comes.
@@ -73,6 +81,15 @@ func IsHome(b *catalog.Bucket) bool {
 }
 
 func (s *shareRecord) hasEnded(now time.Time) bool { return !s.Ends.IsZero() && !now.Before(s.Ends) }
+
+// isInForce reports whether the share leads to something, as far as the catalog knows.
+func (s *shareRecord) isInForce(now time.Time) bool { return !s.hasEnded(now) && s.Missing.IsZero() }
+
+// hasIDs is folderRecord.HasIDs.
+func hasIDs(b *catalog.Bucket) bool {
+	record, err := readFolderRecord(b)
+	return err == nil && record.HasIDs
+}
 
 // findShare returns the first share that matches, or nil.
 func (r *folderRecord) findShare(matches func(*shareRecord) bool) *shareRecord {

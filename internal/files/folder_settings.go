@@ -114,7 +114,7 @@ func (f *Files) createNamed(ctx context.Context, p *people.Person, account id.Ac
 	if err != nil {
 		return err
 	}
-	if err := f.o.Store.KeepVersions(ctx, b, trashRule, KeepDays); err != nil {
+	if err := f.giveTrash(ctx, b); err != nil {
 		return err
 	}
 	if name != "" || account != p.Account {
@@ -182,7 +182,7 @@ func (f *Files) EnsureHome(ctx context.Context, p *people.Person) (TopFolder, er
 	name := ""
 	if stats.Versions == 0 {
 		name = cmp.Or(homeNames[p.Language], homeNames["en"])
-		if err := f.o.Store.KeepVersions(ctx, b, trashRule, KeepDays); err != nil {
+		if err := f.giveTrash(ctx, b); err != nil {
 			return TopFolder{}, err
 		}
 	}

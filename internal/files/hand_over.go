@@ -179,7 +179,7 @@ func (f *Files) shareHoldings(_ context.Context, o userdata.Owner) (all []userda
 	}
 	err := eachFolderRecord(o.Catalog, o.Account, func(b *catalog.Bucket, record *folderRecord) error {
 		live := slices.DeleteFunc(record.Shares, func(s shareRecord) bool {
-			return s.hasEnded(f.o.Now()) || isWebsite(b) || len(recipientsOf(o.Catalog, s)) == 0
+			return !s.isInForce(f.o.Now()) || isWebsite(b) || len(recipientsOf(o.Catalog, s)) == 0
 		})
 		for _, s := range live {
 			encloses := func(outer shareRecord) bool { return outer.Path != s.Path && within(s.Path, outer.Path) }
@@ -208,6 +208,9 @@ func (f *Files) shareHoldings(_ context.Context, o userdata.Owner) (all []userda
 func (f *Files) copyShare(
 	ctx context.Context, b *catalog.Bucket, outer *shareRecord, inside []shareRecord, to userdata.Owner,
 ) error {
+	if err := f.checkSharePaths(ctx, b, inside); err != nil {
+		return err
+	}
 	root := outer.Path
 	if !IsFolder(root) {
 		root, _ = Split(root)
@@ -215,6 +218,7 @@ func (f *Files) copyShare(
 	movedShares := func() (moved []shareRecord) {
 		for _, s := range inside {
 			s.Path = s.Path[len(root):]
+			s.Node = 0
 			s.Grants = slices.Clone(s.Grants)
 			moved = append(moved, s)
 		}
@@ -249,6 +253,9 @@ func (f *Files) copyShare(
 		record.FormerShare = outer.Key
 		record.Shares = movedShares()
 		record.adoptShares(to, issuer)
+		if record.HasIDs {
+			return f.bindShares(ctx, target, record)
+		}
 		return nil
 	})
 	if err != nil {
@@ -291,7 +298,7 @@ func (f *Files) copyTarget(
 	if err != nil {
 		return nil, err
 	}
-	return target, f.o.Store.KeepVersions(ctx, target, trashRule, KeepDays)
+	return target, f.giveTrash(ctx, target)
 }
 
 // groupShareHoldings lists the shares in groups' folders that hold by a person's rights as their manager.

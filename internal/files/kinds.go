@@ -84,7 +84,7 @@ func (f *Files) Kinds() userdata.Kinds {
 		},
 		userdata.TransientKind("sync-state", "The state of sync apps", userdata.Storage{
 			Buckets: &userdata.Buckets{Pattern: syncBuckets, Service: "other services", IsUnused: userdata.AlwaysUnused},
-			Rows:    userdata.RowsIn(syncBuckets, "", changeCounters, movedIDs, seenRecords),
+			Rows:    userdata.RowsIn(syncBuckets, "", userdata.Opaque("change/"), userdata.Opaque("id/"), seenRecords),
 		}, userdata.WithAccount),
 		userdata.TransientKind("upload-chunk", "Unfinished uploads",
 			userdata.Storage{Buckets: &userdata.Buckets{Pattern: chunksBucket}}, userdata.EraseFunc(f.eraseChunks)),

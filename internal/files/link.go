@@ -43,19 +43,22 @@ const (
 	// PassLasts is how long a visitor need not give the password again, and can go on with an upload.
 	PassLasts = 7 * 24 * time.Hour
 	// saveLasts is how long an editor may take to write a file after it has set the old one aside.
-	saveLasts = 15 * time.Minute
+	saveLasts = object.SetAsideLasts
 )
 
 // Link lets people without an account read a file or a folder, or send files into a folder. It never gives more than
 // its maker may do at the moment when it is used.
 type Link struct {
 	// Code is what visitors know: the number of the bucket, "-", and a secret.
-	Code    string    `json:"code"`
-	Bucket  id.Bucket `json:"bucket"`
-	Path    string    `json:"path"`
-	Maker   string    `json:"maker"` // id of the person
-	Created time.Time `json:"created"`
-	Ends    time.Time `json:"ends"`
+	Code   string    `json:"code"`
+	Bucket id.Bucket `json:"bucket"`
+	Path   string    `json:"path"`
+	// Node is the id of the file or folder, if the bucket has ids and Path is not empty. The stored Path is then where it
+	// was when the link was made. It needs format 6.
+	Node    object.NodeID `json:"node,omitempty"`
+	Maker   string        `json:"maker"` // id of the person
+	Created time.Time     `json:"created"`
+	Ends    time.Time     `json:"ends"`
 	// EndsIfSaved is set while its file is set aside, and Ends is near: it is what that becomes if a new file comes.
 	EndsIfSaved time.Time `json:"ends_if_saved,omitzero"`
 	// UploadMax is how many bytes visitors may send in all. Then they see nothing. 0: they read.
@@ -130,6 +133,9 @@ func (t *Tree) Share(ctx context.Context, n NewLink) (*Link, error) {
 		Code: all.Key + "-" + strings.ToLower(rand.Text()), Bucket: t.Bucket.ID, Path: n.Path, Maker: t.who.Person.ID,
 		Created: f.o.Now(), Ends: f.o.Now().Add(n.Lasts), UploadMax: n.UploadMax, Key: rand.Text(),
 	}
+	if l.Node, err = t.nodeToLink(ctx, n); err != nil {
+		return nil, err
+	}
 	if n.Password != "" {
 		if l.Password, err = f.o.Passwords.Hash(ctx, n.Password); err != nil {
 			return nil, err
@@ -163,7 +169,9 @@ func (t *Tree) Links(ctx context.Context) (found []*Link, err error) {
 	if err != nil {
 		return nil, err
 	}
-	found, err = t.files.usableLinks(ctx, all, rows...)
+	if found, err = t.files.usableLinks(ctx, all, rows...); err == nil {
+		found, err = t.files.locateLinks(ctx, t.store.Store, t.Bucket, found)
+	}
 	slices.SortFunc(found, func(a, b *Link) int { return b.Created.Compare(a.Created) })
 	return found, err
 }
@@ -219,6 +227,9 @@ func (t *Tree) noteSaved(ctx context.Context, path string) {
 
 // changeLinks stores those links to a file that change says it has changed. One that is revoked meanwhile stays so.
 func (t *Tree) changeLinks(ctx context.Context, path string, change func(*Link) bool) error {
+	if t.top.hasIDs {
+		return nil // the index keeps the file's id over a save
+	}
 	links, err := t.asManager().Links(ctx)
 	links = slices.DeleteFunc(links, func(l *Link) bool { return l.Path != t.Key(path) || !change(l) })
 	if err != nil || len(links) == 0 {
@@ -255,6 +266,9 @@ func (f *Files) Link(ctx context.Context, code string) (*Link, error) {
 		return nil, err
 	}
 	usable, err := f.usableLinks(ctx, all, row)
+	if len(usable) > 0 {
+		usable, err = f.locateLink(ctx, usable[0])
+	}
 	if len(usable) == 0 {
 		return nil, cmp.Or(err, ErrNoLink)
 	}
@@ -340,9 +354,10 @@ func (f *Files) openAsMaker(ctx context.Context, l *Link, r Request) (*Tree, *pe
 	return t, maker, err
 }
 
-// Tidy forgets the links and shares that have ended, or lead to what is gone.
+// Tidy forgets the links and shares that have ended, or lead to what is gone, and converts the folders that have
+// no ids yet.
 func (f *Files) Tidy(ctx context.Context) error {
-	return errors.Join(f.cleanUpLinks(ctx), f.cleanUpShares(ctx), f.redactMounts(ctx))
+	return errors.Join(f.cleanUpLinks(ctx), f.cleanUpShares(ctx), f.redactMounts(ctx), f.ConvertFolders(ctx))
 }
 
 func (f *Files) cleanUpLinks(ctx context.Context) error {

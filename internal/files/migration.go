@@ -171,7 +171,7 @@ func (f *Files) withTrash(ctx context.Context, b *catalog.Bucket) (*catalog.Buck
 	if err != nil || rules.Versioning != engine.Unversioned {
 		return b, err
 	}
-	if err := f.o.Store.KeepVersions(ctx, b, trashRule, KeepDays); err != nil {
+	if err := f.giveTrash(ctx, b); err != nil {
 		return nil, err
 	}
 	return f.o.Store.Bucket(ctx, b.Name)

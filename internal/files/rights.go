@@ -101,6 +101,7 @@ func (r *personRights) wholeBucket(b *catalog.Bucket, record *folderRecord) TopF
 	top := TopFolder{
 		ID: b.Name, Name: cmp.Or(record.Name, b.Name), Bucket: b, Created: b.Created, Site: isWebsite(b),
 		Owner: r.person.Label(), Home: record.Home && b.Account == r.person.Account, formerShare: record.FormerShare,
+		hasIDs: record.HasIDs,
 	}
 	if g := r.groups[b.Account]; g != nil {
 		top.Kind = GroupFolder
@@ -148,16 +149,13 @@ func (f *Files) ownerIfIssuerManages(v catalog.View, b *catalog.Bucket, g *share
 func (f *Files) sharedFolder(
 	r *personRights, b *catalog.Bucket, record *folderRecord, s *shareRecord,
 ) (TopFolder, error) {
-	top := TopFolder{ID: shareFolderID(r.View, b, s), Kind: SharedFolder, Bucket: b, Path: s.Path}
-	if s.hasEnded(r.now) || isWebsite(b) {
+	top := TopFolder{ID: shareFolderID(r.View, b, s), Kind: SharedFolder, Bucket: b, hasIDs: record.HasIDs, node: s.Node}
+	if !s.isInForce(r.now) || isWebsite(b) || record.HasIDs && s.Path != "" && s.Node == 0 {
 		return top, nil
 	}
-	folder, name := Split(s.Path)
+	_, name := Split(s.Path)
 	top.Name = cmp.Or(name, record.Name, b.Name)
-	if !IsFolder(s.Path) {
-		top.Path = folder
-		top.File = name
-	}
+	top.setSharedPath(s.Path)
 	for i := range s.Grants {
 		g := &s.Grants[i]
 		if !r.receives(s, g) {
@@ -177,6 +175,13 @@ func (f *Files) sharedFolder(
 		top.Access = max(top.Access, g.Access)
 	}
 	return top, nil
+}
+
+func (top *TopFolder) setSharedPath(path string) {
+	top.Path, top.File = path, ""
+	if !IsFolder(path) {
+		top.Path, top.File = Split(path)
+	}
 }
 
 // findTopFolder looks up a folder ID for a person. It is ErrNotFound if she has no access.

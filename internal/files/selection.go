@@ -260,10 +260,15 @@ func (t *Tree) DeleteBatch(ctx context.Context, paths []string) (*BatchResult, D
 }
 
 // UndoDeletion restores what a DeleteBatch deleted at or below paths. What was in the trash before stays there, and a
-// file that was written since stays the present version. It is ErrNotFound if there was nothing to restore.
+// file that was written since stays the present version; in a bucket with ids a selected one comes back beside it. It
+// is ErrNotFound if there was nothing to restore.
 func (t *Tree) UndoDeletion(ctx context.Context, paths []string, d Deletion) error {
+	paths, count, err := t.undeleteAtOnce(ctx, outermost(paths), d)
+	if err != nil {
+		return err
+	}
 	var restored atomic.Int64
-	paths = outermost(paths)
+	restored.Store(count)
 	failures := forEachPath(ctx, paths, func(ctx context.Context, i int) error {
 		if err := t.May(access.PutObject, paths[i]); err != nil {
 			return err
@@ -284,6 +289,7 @@ func (t *Tree) UndoDeletion(ctx context.Context, paths []string, d Deletion) err
 			return t.asManager().delete(ctx, access.DeleteObjectVersion, markers)
 		})
 	})
+	t.files.logFailure(ctx, "update shares", t.refreshSharesAt(ctx, ""))
 	switch {
 	case len(failures) > 0:
 		return failures[0].Err

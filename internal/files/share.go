@@ -18,6 +18,7 @@ import (
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
 	"grange/internal/lib/phrase"
+	"grange/internal/store"
 	"grange/internal/store/access"
 	"grange/internal/store/db"
 )
@@ -136,6 +137,10 @@ func (t *Tree) ShareWith(
 	if IsFolder(path) {
 		_ = t.keepFolder(ctx, path) // or the share would end with its last file; a full bucket can still be shared
 	}
+	node, err := t.nodeToShare(ctx, path)
+	if err != nil {
+		return result, err
+	}
 	// The hints and the audit entries come first, so that no share is without them.
 	err = f.o.People.Amend(ctx, by, func(a *people.Amendment) error {
 		for _, r := range to {
@@ -153,12 +158,19 @@ func (t *Tree) ShareWith(
 		return result, fmt.Errorf("record a share: %w", err)
 	}
 	err = f.changeFolderRecord(ctx, t.Bucket.ID, func(record *folderRecord) error {
-		s := record.findShare(func(s *shareRecord) bool { return s.Path == path })
+		if record.HasIDs && path != "" && node == 0 {
+			return fmt.Errorf("%w: the folder has just been converted", store.ErrUnavailable)
+		}
+		s := record.findShare(func(s *shareRecord) bool {
+			return s.Node == node && node != 0 || s.Node == 0 && s.Path == path
+		})
 		if s == nil {
-			record.Shares = append(record.Shares, shareRecord{Key: strings.ToLower(rand.Text()[:10]), Path: path})
+			record.Shares = append(record.Shares, shareRecord{Key: strings.ToLower(rand.Text()[:10])})
 			s = &record.Shares[len(record.Shares)-1]
 		}
-		s.Ends = time.Time{}
+		s.Path = path
+		s.Node = node
+		s.Ends, s.Missing = time.Time{}, time.Time{}
 		result = ShareResult{FolderID: shareFolderID(f.o.Catalog.View(), t.Bucket, s)}
 		for _, r := range to {
 			grant := shareGrant{
@@ -242,7 +254,7 @@ func (f *Files) SharesIn(top TopFolder, viewer *people.Person) (all []Share, _ e
 	v := f.o.Catalog.View() // whoever has found the folder has waited for it
 	for i := range record.Shares {
 		s := &record.Shares[i]
-		if s.hasEnded(f.o.Now()) {
+		if !s.isInForce(f.o.Now()) {
 			continue
 		}
 		for n := range s.Grants {
@@ -274,7 +286,8 @@ func (t *Tree) Unshare(ctx context.Context, by people.Actor, path, recipientID s
 	if i < 0 {
 		return nil
 	}
-	return t.files.revokeGrant(ctx, by, t.Bucket, all[i].Recipient, func(s *shareRecord) bool { return s.Path == path })
+	matches := func(s *shareRecord) bool { return s.Path == path && s.Missing.IsZero() }
+	return t.files.revokeGrant(ctx, by, t.Bucket, all[i].Recipient, matches)
 }
 
 func (f *Files) revokeGrant(

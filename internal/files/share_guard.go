@@ -1,6 +1,7 @@
 package files
 
-// This file keeps shares right for writers that know nothing of them, such as S3 clients.
+// This file keeps shares right for writers that know nothing of them, such as S3 clients. A bucket with ids needs it
+// only to recognize an editor's save.
 //
 // A key can vanish in many ways: by a client, a lifecycle rule, an operator. So the check is on the other side: before
 // a write, a share that covers its key ends if nothing is at the share's path. No crash between two steps can then
@@ -98,6 +99,7 @@ func (s GuardedStore) DeleteObject(
 	if err != nil {
 		return store.DeleteResult{}, err
 	}
+	o.SetAside = setAside && hasIDs(b)
 	result, err := s.Store.DeleteObject(ctx, b, o)
 	if err == nil && setAside {
 		s.files.logFailure(ctx, "hold a share", t.holdShareForSave(ctx, o.Key, s.files.o.Now().Add(saveLasts)))

@@ -74,7 +74,7 @@ func TestNewFileDoesNotInheritTheShareOfADeletedOne(t *testing.T) {
 			s, b := s3.begin()
 			w.is(second(s.DeleteObjects(t.Context(), b, []store.DeleteOptions{{Key: "other"}, marker})), nil)
 		},
-		"the trash": func() { w.is(w.tree().Undelete(t.Context(), "a/"), nil) },
+		"the trash": func() { w.is(w.tree().Undelete(t.Context(), "a/", 0), nil) },
 		"a move of the folder above": func() {
 			s3.put("b/x", "secret")
 			w.is(w.tree().Move(t.Context(), "b/", "a/"), nil)

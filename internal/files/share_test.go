@@ -167,7 +167,7 @@ func TestShareShowsNothingBesideIt(t *testing.T) {
 	}
 	w.is(folder.Delete(ctx, ""), ErrPath)
 	for _, err := range []error{
-		second(folder.Trash(ctx, "", "")), second(folder.Versions(ctx, "x")), folder.Undelete(ctx, "old"),
+		second(folder.Trash(ctx, "", "")), second(folder.Versions(ctx, "x")), folder.Undelete(ctx, "old", 0),
 		folder.EmptyTrash(ctx), folder.KeepDeleted(ctx), folder.Remove(ctx), folder.Rename(ctx, "mine"),
 		second(folder.Links(ctx)), second(folder.Share(ctx, NewLink{Lasts: time.Hour})), second(folder.Shares()),
 		second(folder.ShareWith(ctx, operator, "", []Recipient{{Person: w.ada}}, ReadAccess)),
@@ -224,7 +224,7 @@ func TestShareFollowsItsFolderAndEndsWithIt(t *testing.T) {
 	w.holds(w.openAs(bob, folderID), "x=a/b/x")
 
 	w.is(w.tree().Delete(ctx, "moved/"), nil)
-	w.is(w.tree().Undelete(ctx, "moved/"), nil)
+	w.is(w.tree().Undelete(ctx, "moved/", 0), nil)
 	replaced, err := w.tree().Stat(ctx, "other")
 	w.is(err, nil)
 	over := &Transfer{From: "renamed", Into: w.tree(), To: "other", Move: true, Replace: replaced}
@@ -308,7 +308,7 @@ func TestMemberUsesTheTrashAndCannotEmptyIt(t *testing.T) {
 	w.is(w.put(scores, "x", "one"), nil)
 	w.is(scores.Unlink(ctx, "x", object.Condition{}), nil)
 	w.is(scores.EmptyTrash(ctx), ErrDenied)
-	w.is(scores.Undelete(ctx, "x"), nil)
+	w.is(scores.Undelete(ctx, "x", 0), nil)
 	w.is(second(scores.Links(ctx)), ErrDenied)
 	w.is(w.openAs(w.ada, "scores").SetMembersAccess(ctx, operator, ReadAccess), nil)
 	w.is(scores.Recheck(ctx), ErrDenied)

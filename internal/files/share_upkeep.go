@@ -1,6 +1,7 @@
 package files
 
-// This file keeps shares with their files: they follow a move, and end with a deletion.
+// This file keeps the shares of a bucket without ids with their files: they follow a move, and end with a deletion.
+// share_nodes.go is its counterpart for buckets with ids.
 
 import (
 	"context"
@@ -42,7 +43,8 @@ func endShare(s *shareRecord) { s.Grants = nil }
 
 // endSharesAt ends the shares of a path and of all below it. Otherwise they would show whatever gets the name later.
 func (t *Tree) endSharesAt(ctx context.Context, path string) error {
-	return t.changeShares(ctx, func(s *shareRecord) bool { return within(s.Path, t.Key(path)) }, endShare)
+	matches := func(s *shareRecord) bool { return within(s.Path, t.Key(path)) && s.Missing.IsZero() }
+	return t.changeShares(ctx, matches, endShare)
 }
 
 // carriesShares reports whether the shares of what is moved follow it. They do not enter another bucket, whose managers
@@ -53,7 +55,7 @@ func (t *Tree) carriesShares(x *Transfer) bool {
 
 // beforeMove ends the shares that cannot follow. It comes first because a move may end half-way.
 func (t *Tree) beforeMove(ctx context.Context, x *Transfer) error {
-	if !x.Move || t.setsAside(x) || t.carriesShares(x) {
+	if !x.Move || t.setsAside(x) || t.carriesShares(x) || t.keepsIDs(x) {
 		return nil
 	}
 	return t.endSharesAt(ctx, x.From)
@@ -61,10 +63,15 @@ func (t *Tree) beforeMove(ctx context.Context, x *Transfer) error {
 
 // afterMove gives shares their new paths when all files have arrived.
 func (t *Tree) afterMove(ctx context.Context, x *Transfer) error {
-	if t.setsAside(x) || !t.carriesShares(x) {
-		return nil
-	}
 	from := t.Key(x.From)
+	switch {
+	case t.setsAside(x):
+		return nil
+	case !t.carriesShares(x):
+		return t.refreshSharesAt(ctx, from)
+	case t.top.hasIDs:
+		return t.rebindShares(ctx, from, x.Into.Key(x.To))
+	}
 	return t.changeShares(ctx, func(s *shareRecord) bool { return within(s.Path, from) }, func(s *shareRecord) {
 		s.Path = x.Into.Key(x.To) + s.Path[len(from):]
 	})
@@ -72,7 +79,7 @@ func (t *Tree) afterMove(ctx context.Context, x *Transfer) error {
 
 // holdShareForSave makes the share of a file that an editor has moved aside end soon, unless resumeShare follows.
 func (t *Tree) holdShareForSave(ctx context.Context, path string, ends time.Time) error {
-	matches := func(s *shareRecord) bool { return s.Path == t.Key(path) && s.Ends.IsZero() }
+	matches := func(s *shareRecord) bool { return s.Path == t.Key(path) && s.Ends.IsZero() && s.Node == 0 }
 	return t.changeShares(ctx, matches, func(s *shareRecord) { s.Ends = ends })
 }
 
@@ -86,7 +93,7 @@ func (t *Tree) resumeShare(ctx context.Context, path string) error {
 // whose file or folder is gone: S3 clients and lifecycle rules delete without knowing of shares.
 func (t *Tree) endOrphanedShares(ctx context.Context, path string) error {
 	record, err := readFolderRecord(t.Bucket)
-	if err != nil {
+	if err != nil || record.HasIDs {
 		return err
 	}
 	for i := range record.Shares {
@@ -109,7 +116,7 @@ func (t *Tree) endOrphanedShares(ctx context.Context, path string) error {
 func (f *Files) endIfOrphaned(
 	ctx context.Context, request *store.Store, b *catalog.Bucket, s *shareRecord,
 ) (ended bool, _ error) {
-	if s.Path == "" || !s.Ends.IsZero() {
+	if s.Path == "" || s.Node != 0 || !s.Ends.IsZero() {
 		return false, nil
 	}
 	exists := func(ctx context.Context, from *store.Store) (bool, error) {
@@ -182,6 +189,11 @@ func (f *Files) cleanUpSharesOf(ctx context.Context, account id.Account) (map[st
 			}
 			stale = stale || s.hasEnded(f.o.Now()) || slices.ContainsFunc(s.Grants, isGone)
 			if _, err := f.endIfOrphaned(ctx, f.o.Store, b, s); err != nil {
+				return err
+			}
+		}
+		if record.HasIDs && len(record.Shares) > 0 {
+			if err := f.refreshShares(ctx, b); err != nil {
 				return err
 			}
 		}

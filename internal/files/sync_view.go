@@ -40,7 +40,7 @@ type SyncMount struct {
 }
 
 // OpenSyncView opens a person's files for a sync app. It makes her home folder if she has none. It needs
-// format.Five, since chunks, change counters and file IDs are stored through a view.
+// format.Five, since chunks and the fingerprint are stored through a view.
 func (f *Files) OpenSyncView(ctx context.Context, p *people.Person, r Request) (*SyncView, error) {
 	if err := f.o.Catalog.Allow(ctx, format.Five); err != nil {
 		return nil, fmt.Errorf("sync files: %w", err)
@@ -94,7 +94,6 @@ func (v *SyncView) Open(ctx context.Context, m SyncMount) (*Tree, error) {
 	if t, ok := v.trees[m.Folder.ID]; ok {
 		return t, nil
 	}
-	v.files.o.Store.Prefetch(ctx, syncBucketName(m.Folder.Bucket.Account))
 	t, err := v.files.Open(ctx, v.person, m.Folder.ID, v.request)
 	if errors.Is(err, ErrNotFound) { // it was listed a moment ago, so the next request gets a consistent answer
 		return nil, fmt.Errorf("%w: a top folder has just changed", store.ErrUnavailable)
@@ -122,12 +121,12 @@ func (v *SyncView) Index(ctx context.Context, t *Tree) (*SyncIndex, error) {
 // prefetchAll starts the barriers of all top folders side by side.
 func (v *SyncView) prefetchAll(ctx context.Context) {
 	for _, top := range append([]TopFolder{v.home}, v.others...) {
-		v.files.o.Store.Prefetch(ctx, top.Bucket.Name, syncBucketName(top.Bucket.Account))
+		v.files.o.Store.Prefetch(ctx, top.Bucket.Name)
 	}
 }
 
 // RootETag is the ETag of the view's root. It changes with every mount's content, name and rights. The cost does not
-// depend on the number of files, except that a share's folder is scanned once after each change in its bucket.
+// depend on the number of files.
 func (v *SyncView) RootETag(ctx context.Context) (string, error) {
 	v.prefetchAll(ctx)
 	var parts []any
@@ -136,7 +135,7 @@ func (v *SyncView) RootETag(ctx context.Context) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		etag, err := x.FolderETag(ctx, "")
+		etag, err := x.FolderETag(ctx, &Info{})
 		if err != nil {
 			return "", err
 		}

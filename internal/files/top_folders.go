@@ -15,6 +15,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/engine"
+	"grange/internal/cluster/index/object"
 	"grange/internal/identity/people"
 	"grange/internal/lib/id"
 	"grange/internal/store"
@@ -54,7 +55,9 @@ type TopFolder struct {
 	Undecided bool
 	Created   time.Time // of a share: when she got it
 
-	formerShare string // see folderRecord
+	formerShare string        // see folderRecord
+	hasIDs      bool          // see folderRecord
+	node        object.NodeID // see shareRecord
 }
 
 // IsOwn reports whether the folder is the person's own.
@@ -189,6 +192,9 @@ func (f *Files) Open(ctx context.Context, p *people.Person, folderID string, r R
 	v, err := request.Catalog(ctx)
 	if err == nil {
 		top, err = f.findTopFolder(v, p, folderID)
+	}
+	if err == nil && top.node != 0 {
+		err = f.locateShare(ctx, request, &top)
 	}
 	if err != nil {
 		request.End()

@@ -26,9 +26,10 @@ const (
 	movingOverKey = "moving-over"
 )
 
-// Transfer is a copy or a move of a file, or of a folder with all that is in it. Files go one by one, and each is at
-// its new path before it leaves the old one. What it replaces is written over, and the rest of that is deleted last: so
-// one that fails has taken no file from the destination without putting another in its place.
+// Transfer is a copy or a move of a file, or of a folder with all that is in it. A move within a bucket that has ids
+// is one command: see moveAtOnce. Otherwise files go one by one, and each is at its new path before it leaves the old
+// one. What it replaces is written over, and the rest of that is deleted last: so one that fails has taken no file from
+// the destination without putting another in its place.
 type Transfer struct {
 	From string
 	Into *Tree
@@ -48,8 +49,7 @@ type Transfer struct {
 	before uint64
 }
 
-// Move gives a file or a folder another path. It replaces nothing: that is ErrExists. Earlier versions stay, in the
-// trash.
+// Move gives a file or a folder another path. It replaces nothing: that is ErrExists.
 func (t *Tree) Move(ctx context.Context, from, to string) error {
 	if from == to {
 		return nil
@@ -61,6 +61,9 @@ func (t *Tree) Move(ctx context.Context, from, to string) error {
 	if err := t.endOrphanedShares(ctx, to); err != nil {
 		return err
 	}
+	if err := t.moveAtOnce(ctx, x); !errors.Is(err, store.ErrNotAtomic) {
+		return err
+	}
 	return t.transferAll(ctx, x)
 }
 
@@ -70,7 +73,16 @@ func (t *Tree) Transfer(ctx context.Context, x *Transfer) error {
 		return err
 	}
 	source, err := t.beginTransfer(ctx, x)
-	if err == nil && x.Move && IsFolder(x.From) {
+	if err != nil {
+		return err
+	}
+	if x.Move {
+		t.keepFolderOf(ctx, x.From)
+	}
+	if err := t.moveAtOnce(ctx, x); !errors.Is(err, store.ErrNotAtomic) {
+		return err
+	}
+	if x.Move && IsFolder(x.From) {
 		err = cmp.Or(t.keepFolder(ctx, x.From), t.mark(ctx, source, map[string]string{
 			movingKey: x.destination(), movingOverKey: fmt.Sprint(x.destination(), " ", x.before),
 		}))
@@ -78,9 +90,7 @@ func (t *Tree) Transfer(ctx context.Context, x *Transfer) error {
 	switch {
 	case err != nil:
 		return err
-	case x.Move:
-		t.keepFolderOf(ctx, x.From)
-	case x.Shallow && IsFolder(x.From):
+	case !x.Move && x.Shallow && IsFolder(x.From):
 		if err := t.transferFile(ctx, x, x.From); !errors.Is(err, ErrNotFound) {
 			return err
 		}
@@ -166,14 +176,15 @@ func (t *Tree) deleteIfAsOf(ctx context.Context, path string, seq uint64) error 
 	if err := t.May(access.DeleteObject, path); err != nil {
 		return err
 	}
-	return t.deleteFound(ctx, o)
+	return t.deleteFound(ctx, o, false)
 }
 
 // deleteFound deletes a file if that version still is the present one. Its content does not tell: a move in the other
 // direction may have put the same there.
-func (t *Tree) deleteFound(ctx context.Context, o *store.Object) error {
+func (t *Tree) deleteFound(ctx context.Context, o *store.Object, setAside bool) error {
 	_, err := t.store.DeleteObject(ctx, t.Bucket, store.DeleteOptions{
 		Key: o.Key, Owner: t.Bucket.Account, Condition: t.holding(object.Condition{IfMatch: []string{o.ETag}, IfSeq: o.Seq}),
+		SetAside: setAside && t.top.hasIDs,
 	})
 	return err
 }
@@ -223,7 +234,7 @@ func (t *Tree) transferAll(ctx context.Context, x *Transfer) error {
 	if err := t.beforeMove(ctx, x); err != nil {
 		return err
 	}
-	if x.Move && IsFolder(x.From) {
+	if x.Move && IsFolder(x.From) && !t.keepsIDs(x) {
 		if err := t.revokeAt(ctx, x.From); err != nil { // first: the rest may end half-way
 			return err
 		}
@@ -249,7 +260,6 @@ func (t *Tree) transferAll(ctx context.Context, x *Transfer) error {
 	if err != nil || !x.Move {
 		return err
 	}
-	t.noteMove(ctx, x)
 	if err := t.afterMove(ctx, x); err != nil {
 		return err
 	}
@@ -264,6 +274,11 @@ func (t *Tree) transferFile(ctx context.Context, x *Transfer, from string) error
 	}
 	if err != nil {
 		return err
+	}
+	if IsFolder(x.From) && !IsFolder(from) {
+		if err := t.moveFileAtOnce(ctx, x, from); !errors.Is(err, store.ErrNotAtomic) {
+			return err
+		}
 	}
 	o, err := t.File(ctx, from, nil)
 	if err != nil {
@@ -289,7 +304,7 @@ func (t *Tree) transferFile(ctx context.Context, x *Transfer, from string) error
 	if err != nil || !x.Move {
 		return err
 	}
-	err = t.deleteFound(ctx, o)
+	err = t.deleteFound(ctx, o, t.setsAside(x))
 	if err == nil && !o.ID.IsNull() && leaves { // else it would count twice for the quota
 		err = t.asManager().delete(ctx, access.DeleteObjectVersion, []Entry{{Path: from, Version: o.ID}})
 	}

@@ -29,27 +29,37 @@ func (t *Tree) KeepDeleted(ctx context.Context) error {
 	if err := cmp.Or(t.May(access.PutBucketVersioning, ""), t.May(access.PutLifecycleConfiguration, "")); err != nil {
 		return err
 	}
-	return t.store.KeepVersions(ctx, t.Bucket, trashRule, KeepDays)
+	return t.files.giveTrash(ctx, t.Bucket)
 }
 
-// Delete deletes a file, or a folder with all that is in it, and ends the links to it. It can be repeated.
+// Delete deletes a file, or a folder with all that is in it, with the shares and links that lead there. It can be
+// repeated.
 func (t *Tree) Delete(ctx context.Context, path string) error {
 	err := t.beginDelete(ctx, path)
 	if err == nil {
+		err = t.deleteAtOnce(ctx, path)
+	}
+	if errors.Is(err, store.ErrNotAtomic) {
 		err = t.walk(ctx, path, func(some []Entry) error { return t.delete(ctx, access.DeleteObject, some) })
 	}
 	if err != nil {
 		return err
 	}
+	return t.endDelete(ctx, path)
+}
+
+func (t *Tree) endDelete(ctx context.Context, path string) error {
+	t.files.logFailure(ctx, "update shares", t.refreshSharesAt(ctx, t.Key(path)))
 	return t.unlockAt(ctx, path)
 }
 
-// beginDelete finds out whether a path may go, and ends its shares and links. They go first: the rest may end half-way.
+// beginDelete finds out whether a path may go. In a bucket without ids it ends the shares and links, and does so first
+// since the rest may end half-way.
 func (t *Tree) beginDelete(ctx context.Context, path string) error {
 	if path == "" {
 		return ErrPath
 	}
-	if err := cmp.Or(t.May(access.DeleteObject, path), t.isUnlocked(ctx, path, true)); err != nil {
+	if err := cmp.Or(t.May(access.DeleteObject, path), t.isUnlocked(ctx, path, true)); err != nil || t.top.hasIDs {
 		return err
 	}
 	if err := t.endSharesAt(ctx, path); err != nil {
@@ -112,7 +122,14 @@ func (t *Tree) walkVersions(ctx context.Context, path, after string, visit func(
 
 // Versions lists the newest of the earlier versions of a file.
 func (t *Tree) Versions(ctx context.Context, path string) (all []Entry, err error) {
+	var file object.NodeID
 	err = t.walkVersions(ctx, path, "", func(e *object.ListEntry) error {
+		if e.Latest {
+			file = e.FileID
+		}
+		if !e.DeleteMarker && e.FileID != file {
+			return errEnough // an earlier file had the name
+		}
 		if !e.Latest && !e.DeleteMarker {
 			all = append(all, t.entry(e))
 		}
@@ -152,9 +169,23 @@ func (t *Tree) isFree(ctx context.Context, path string) error {
 	return err
 }
 
-// Trash tells what was deleted in a folder, and when. A folder in it stands for all that was deleted below that. A page
-// may be empty though more follow.
-func (t *Tree) Trash(ctx context.Context, folder, after string) (page Page, err error) {
+// Trash tells what was deleted in a folder, and when: the latest deletion first, if the bucket has ids and the folder
+// exists. A page may be empty though more follow.
+func (t *Tree) Trash(ctx context.Context, folder, after string) (Page, error) {
+	if t.top.hasIDs {
+		if found, err := t.Stat(ctx, folder); err != nil {
+			return Page{}, err
+		} else if found != nil {
+			return t.listDeletions(ctx, folder, after)
+		}
+	}
+	page, err := t.listDeletedKeys(ctx, folder, after)
+	SortEntries(page.Entries, SortOrder{})
+	return page, err
+}
+
+// listDeletedKeys finds deleted files by their delete markers. A subfolder stands for all that was deleted below it.
+func (t *Tree) listDeletedKeys(ctx context.Context, folder, after string) (page Page, err error) {
 	var marker *object.ListEntry // of a deleted file whose content has not come yet
 	scanned, last := 0, ""
 	err = t.walkVersions(ctx, folder, after, func(e *object.ListEntry) error {
@@ -209,11 +240,15 @@ func inBatches[T any](
 	return remove(some)
 }
 
-// Undelete brings back a file, or all that was deleted below a folder. It is ErrNotFound if nothing is there then: the
-// trash may have been emptied meanwhile.
-func (t *Tree) Undelete(ctx context.Context, path string) error {
+// Undelete brings back a file or a folder as the deletion with a seq took it; 0: the latest deletion. In a bucket
+// without ids it brings back all that was deleted below a folder. It is ErrNotFound if nothing is there then: the trash
+// may have been emptied meanwhile.
+func (t *Tree) Undelete(ctx context.Context, path string, seq uint64) error {
 	if err := cmp.Or(t.May(access.ListBucketVersions, path), t.May(access.PutObject, path)); err != nil {
 		return err
+	}
+	if t.top.hasIDs {
+		return t.undeleteLatest(ctx, path, seq)
 	}
 	if err := t.endOrphanedShares(ctx, path); err != nil {
 		return err
@@ -283,6 +318,6 @@ func (t *Tree) Remove(ctx context.Context) error {
 	if err := t.store.DeleteBucket(ctx, t.Bucket); err != nil {
 		return err
 	}
-	t.forgetSyncState(ctx)
+	t.files.logFailure(ctx, "delete the sync state", t.files.deleteSyncRows(ctx, t.Bucket, ""))
 	return nil
 }

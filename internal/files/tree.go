@@ -62,6 +62,8 @@ type Entry struct {
 	Size     int64     // bytes
 	Modified time.Time // zero for a folder
 	Version  id.Version
+	// Deletion is the seq that Undelete takes for an entry of the trash; 0: the bucket has no ids.
+	Deletion uint64
 	etag     string
 	undated  bool // Modified is when the file was stored: see ReadOwnDates
 }

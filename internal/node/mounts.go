@@ -2,13 +2,15 @@ package node
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
 	"grange/internal/lib/format"
 )
 
-// storeMountNames waits for format 6, and then stores the folder names of the members who have none yet.
+// storeMountNames waits for format 6, and then stores the folder names of the members who have none yet, and
+// gives ids to their files.
 func (n *node) storeMountNames(ctx context.Context) error {
 	for pause := time.Second; ; {
 		select {
@@ -19,7 +21,7 @@ func (n *node) storeMountNames(ctx context.Context) error {
 		if !n.people.HasFormat(format.Six) {
 			continue
 		}
-		err := n.files.StoreMountNames(ctx)
+		err := errors.Join(n.files.StoreMountNames(ctx), n.files.ConvertFolders(ctx))
 		if err == nil {
 			return nil
 		}

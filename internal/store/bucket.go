@@ -222,7 +222,8 @@ type State struct {
 	engine.BucketRules
 	// Seq is the place of the last write that has one. As long as it and Versions stay the same, so do the objects. It is
 	// 0 when a node with an older program answered: nothing is known then.
-	Seq uint64
+	Seq  uint64
+	Tree engine.TreeState
 }
 
 // State tells how a bucket is.

@@ -19,6 +19,7 @@ func (s *Store) DeleteObject(ctx context.Context, b *catalog.Bucket, o DeleteOpt
 		o.Condition.IfSeq = 0 // some replicas would ignore it
 	}
 	cmd := s.deletion(b, o)
+	cmd.SetAside = o.SetAside
 	r, err := s.propose(ctx, b.Group(o.Key), cmd)
 	if err != nil {
 		return DeleteResult{}, err

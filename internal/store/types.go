@@ -114,7 +114,8 @@ type DeleteOptions struct {
 	Owner     id.Account // of a delete marker
 	// Bypass removes a version in spite of a retention in Governance mode. Whether the client may do so is for the face
 	// to ask.
-	Bypass bool
+	Bypass   bool
+	SetAside bool // as in object.Delete; not for DeleteObjects
 }
 
 // DeleteResult is the answer to one deletion.

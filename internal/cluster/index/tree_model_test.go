@@ -282,17 +282,13 @@ func (m *treeModel) anyCommand() Command {
 		d := deleted[m.IntN(len(deleted))]
 		return undeleteOf(d.Deleted.Seq, d.Path, []string{d.Path, m.pathLike(d.Path)}[m.IntN(2)])
 	case n < 15:
-		return object.Delete{Bucket: treeBucket, Key: path}
+		return object.Delete{Bucket: treeBucket, Key: path, SetAside: m.IntN(2) == 0}
 	case n < 17:
 		return object.DeleteFolder{Bucket: treeBucket, Path: m.folderPath()}
 	case n < 28:
 		return object.Move{Bucket: treeBucket, From: path, To: m.pathLike(path), Replace: m.IntN(2) == 0}
 	default:
-		put := textPut(path, fmt.Sprint(m.step))
-		if len(deleted) > 0 && m.IntN(4) == 0 {
-			put.Version.Key, put.Version.Tree.FileID = deleted[0].Path, deleted[0].ID
-		}
-		return put
+		return textPut(path, fmt.Sprint(m.step))
 	}
 }
 

@@ -123,6 +123,8 @@ func (w treeWorld) where(node object.NodeID) string {
 		return "gone"
 	case found[0].Deleted != nil:
 		return "deleted " + found[0].Path
+	case !found[0].IsPresent(time.Time{}):
+		return "empty"
 	default:
 		return found[0].Path
 	}
@@ -162,17 +164,22 @@ func TestFileThatReplacesAnotherBecomesItsNextVersion(t *testing.T) {
 	w.wantAt(temporary, "gone")
 }
 
-func TestPutCanBringBackTheFileThatWasDeletedLast(t *testing.T) {
-	w := newTreeWorld(t)
-	file, other := w.put("doc", "1").Tree.FileID, w.put("other", "x").Tree.FileID
-	for _, wanted := range []object.NodeID{file, other} {
-		w.delete("doc")
-		put := textPut("doc", "2")
-		put.Version.Tree.FileID = wanted
-		if got := w.mustOK(put).Version.Tree.FileID; (got == file) != (wanted == file) || got == other {
-			t.Errorf("asked for %d, got %d; the deleted file is %d", wanted, got, file)
-		}
+func TestFileThatAnEditorSetsAsideGoesOnInWhatItSaves(t *testing.T) {
+	w, began := newTreeWorld(t), time.UnixMilli(1e12)
+	file := w.put("doc", "1").Tree.FileID
+	setAside := object.Delete{Bucket: treeBucket, Key: "doc", Modified: began, SetAside: true}
+	put, move := textPut("doc", "2"), moveOf("tmp", "doc")
+	put.Version.Modified, move.Stamp.Time = began.Add(time.Minute), began.Add(time.Minute)
+	for _, save := range []Command{put, move} {
+		w.put("tmp", "3")
+		w.mustOK(setAside)
+		w.mustOK(save)
+		w.wantAt(file, "doc")
 	}
+	w.mustOK(setAside)
+	put.Version.Modified = began.Add(object.SetAsideLasts)
+	w.mustOK(put)
+	w.wantAt(file, "deleted doc")
 }
 
 func TestRestoredFolderIsAsItWasDeleted(t *testing.T) {

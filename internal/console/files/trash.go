@@ -1,6 +1,8 @@
 package files
 
 import (
+	"strconv"
+
 	"grange/internal/console/shell/spaces"
 	"grange/internal/files"
 )
@@ -28,7 +30,6 @@ func showTrash(c *request, at *spaces.Location) (err error) {
 		if p.Page, err = at.Tree.Trash(c.Ctx, at.Path, c.Param("after")); err != nil {
 			return err
 		}
-		files.SortEntries(p.Entries, files.SortOrder{})
 	}
 	return c.Show("trash", p)
 }
@@ -41,7 +42,8 @@ func keepDeleted(c *request, at *spaces.Location) error {
 }
 
 func undelete(c *request, at *spaces.Location) error {
-	if err := at.Tree.Undelete(c.Ctx, c.Field("chosen")); err != nil {
+	seq, _ := strconv.ParseUint(c.Param("deletion"), 10, 64) // without one it is the latest
+	if err := at.Tree.Undelete(c.Ctx, c.Field("chosen"), seq); err != nil {
 		return err
 	}
 	return c.Done("restored", at.URL("", at.Path))

@@ -88,9 +88,6 @@ func (c *call) transfer(ctx context.Context) error {
 	if err := c.storeReserved(ctx); err != nil {
 		return err
 	}
-	if err := c.noteTransfer(ctx, x); err != nil {
-		return err
-	}
 	if err = c.tree.Transfer(ctx, x); errors.Is(err, files.ErrExists) {
 		return dav.ErrPrecondition
 	}

@@ -3,6 +3,7 @@ package webdav
 // Nextcloud's paths show a files.SyncView. They are served in place, since drives do not follow a redirect of a PUT.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -138,64 +139,39 @@ func (c *call) serveSync(ctx context.Context) error {
 // prepareSync does what Nextcloud adds to a method, once the request's conditions hold.
 func (c *call) prepareSync(ctx context.Context) error {
 	switch c.Method {
-	case http.MethodGet, http.MethodHead:
-		if c.info == nil {
-			return nil
-		}
-		return c.announceID(ctx, c.path)
+	case http.MethodGet, http.MethodHead, "MKCOL":
+		c.announceID(ctx)
 	case http.MethodPut, http.MethodPatch:
-		if err := c.tree.NoteChange(ctx, c.path); err != nil {
-			return err
-		}
-		if err := c.makeParents(ctx); err != nil {
-			return err
-		}
-		return c.announceID(ctx, c.path)
-	case "MKCOL":
-		if err := c.tree.NoteChange(ctx, c.path); err != nil {
-			return err
-		}
-		return c.announceID(ctx, strings.TrimSuffix(c.path, "/")+"/")
-	case http.MethodDelete:
-		return c.tree.NoteChange(ctx, c.path)
+		c.announceID(ctx)
+		return c.makeParents(ctx)
 	}
 	return nil
 }
 
-// noteTransfer is prepareSync for COPY and MOVE.
-func (c *call) noteTransfer(ctx context.Context, x *files.Transfer) error {
-	if c.view == nil {
-		return nil
-	}
-	if err := x.Into.NoteChange(ctx, x.To); err != nil {
-		return err
-	}
-	from, _ := files.Split(x.From)
-	to, _ := files.Split(x.To)
-	if !x.Move || x.Into == c.tree && from == to {
-		return nil
-	}
-	return c.tree.NoteChange(ctx, x.From)
-}
-
-// announceID has the answer tell the ID of a path, and repeat its ETag in a header that proxies leave alone.
-func (c *call) announceID(ctx context.Context, path string) error {
-	index, err := c.view.Index(ctx, c.tree)
-	if err != nil {
-		return err
-	}
-	fileID, err := index.FileID(ctx, path)
-	if err != nil {
-		return err
-	}
+// announceID has a successful answer tell the ID of the request's file or folder, and repeat its ETag in a header that
+// proxies leave alone. An app that misses the ID gets it with its next listing.
+func (c *call) announceID(ctx context.Context) {
 	h := c.W.Header()
-	h.Set("OC-FileId", globalID(fileID))
 	c.W.Before = func() {
 		if etag := h.Get("ETag"); etag != "" {
 			h.Set("OC-ETag", etag)
 		}
+		if fileID, err := c.presentID(ctx); err == nil {
+			h.Set("OC-FileId", globalID(fileID))
+		}
 	}
-	return nil
+}
+
+func (c *call) presentID(ctx context.Context) (files.FileID, error) {
+	index, err := c.view.Index(ctx, c.tree)
+	info := c.info
+	if err == nil && info == nil {
+		info, err = c.tree.StatForSync(ctx, c.path)
+	}
+	if err != nil || info == nil {
+		return 0, cmp.Or(err, files.ErrNotFound)
+	}
+	return index.FileID(ctx, info)
 }
 
 // globalID is oc:id: the number, and then a name of the server that does not begin with a digit.

@@ -35,11 +35,8 @@ func (c *call) propfindInView(ctx context.Context, plain *listing) error {
 	if l.depth == 0 {
 		return l.Close()
 	}
-	index, err := c.view.Index(ctx, c.tree)
-	if err == nil {
-		err = index.LoadIDs(ctx, c.path)
-	}
-	if err == nil && c.path == "" && !c.isMount {
+	var err error
+	if c.path == "" && !c.isMount {
 		err = c.view.FindDisplaced(ctx)
 	}
 	if err == nil {
@@ -93,7 +90,7 @@ func (l *syncListing) syncProperty(
 	case name.Space == dav.NSNextcloud:
 		text, err = l.nextcloudProperty(ctx, i, name.Local)
 	case name.Space == dav.NS && name.Local == "getetag" && folder:
-		text, err = l.folderETag(ctx, i.Path)
+		text, err = l.folderETag(ctx, i)
 		text = `"` + text + `"`
 	case name.Space == dav.NS && name.Local == "quota-available-bytes" && folder:
 		if r, err := l.room(); r.left >= 0 || err != nil {
@@ -111,8 +108,8 @@ func (l *syncListing) syncProperty(
 
 func (l *syncListing) isRoot(path string) bool { return path == "" && !l.in.isMount }
 
-func (l *syncListing) folderETag(ctx context.Context, folder string) (string, error) {
-	if l.isRoot(folder) {
+func (l *syncListing) folderETag(ctx context.Context, folder *files.Info) (string, error) {
+	if l.isRoot(folder.Path) {
 		return l.view.RootETag(ctx)
 	}
 	index, err := l.view.Index(ctx, l.in.tree)
@@ -122,22 +119,22 @@ func (l *syncListing) folderETag(ctx context.Context, folder string) (string, er
 	return index.FolderETag(ctx, folder)
 }
 
-func (l *syncListing) fileID(ctx context.Context, path string) (files.FileID, error) {
+func (l *syncListing) fileID(ctx context.Context, i *files.Info) (files.FileID, error) {
 	index, err := l.view.Index(ctx, l.in.tree)
 	if err != nil {
 		return 0, err
 	}
-	return index.FileID(ctx, path)
+	return index.FileID(ctx, i)
 }
 
 // ownCloudProperty returns the text of a property with the prefix oc; "": there is none.
 func (l *syncListing) ownCloudProperty(ctx context.Context, i *files.Info, name string) (string, error) {
 	switch name {
 	case "id":
-		fileID, err := l.fileID(ctx, i.Path)
+		fileID, err := l.fileID(ctx, i)
 		return globalID(fileID), err
 	case "fileid":
-		fileID, err := l.fileID(ctx, i.Path)
+		fileID, err := l.fileID(ctx, i)
 		return strconv.FormatUint(uint64(fileID), 10), err
 	case "permissions":
 		return l.permissions(i.Path), nil
@@ -149,7 +146,10 @@ func (l *syncListing) ownCloudProperty(ctx context.Context, i *files.Info, name 
 		if err != nil {
 			return "", err
 		}
-		size, err := index.FolderSize(ctx, i.Path)
+		size, known, err := index.FolderSize(ctx, i)
+		if !known {
+			return "", err
+		}
 		return strconv.FormatInt(size, 10), err
 	case "owner-display-name":
 		return l.in.tree.Top().Owner, nil
@@ -166,11 +166,11 @@ func (l *syncListing) nextcloudProperty(ctx context.Context, i *files.Info, name
 		if files.IsFolder(i.Path) || !thumbnail.Supports(i.Path) {
 			return "false", nil
 		}
-		fileID, err := l.fileID(ctx, i.Path)
+		fileID, err := l.fileID(ctx, i)
 		if err != nil {
 			return "", err
 		}
-		l.view.RememberID(l.in.tree, i.Path, fileID) // the app will ask for the preview by it
+		l.view.RememberID(i, fileID) // the app will ask for the preview by it
 		return "true", nil
 	case "is-mount-root":
 		return strconv.FormatBool(i.Path == "" && l.in.isMount), nil

@@ -229,7 +229,7 @@ func TestFolderETagsChangeWithAllBelowThemAndNothingElse(t *testing.T) {
 	a.deleteByS3("a/b/c/brief")
 	changed("an app's upload that was deleted")
 	a.ask(204, "DELETE a/b/c/renamed", "")
-	a.Must(a.openHome().Undelete(ctx, "a/b/c/renamed"))
+	a.Must(a.openHome().Undelete(ctx, "a/b/c/renamed", 0))
 	changed("an app's deletion that was undone")
 	a.deleteByS3("a/b/c/renamed")
 	changed("a deletion by S3")

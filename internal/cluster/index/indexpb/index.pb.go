@@ -601,7 +601,8 @@ type Deletion struct {
 	Node          uint64                 `protobuf:"fixed64,1,opt,name=node,proto3" json:"node,omitempty"`
 	Time          int64                  `protobuf:"varint,2,opt,name=time,proto3" json:"time,omitempty"` // milliseconds since 1970
 	Author        []byte                 `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
-	Size          int64                  `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"` // of a file
+	Size          int64                  `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`                         // of a file
+	SetAside      bool                   `protobuf:"varint,5,opt,name=set_aside,json=setAside,proto3" json:"set_aside,omitempty"` // as in its delete marker
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -662,6 +663,13 @@ func (x *Deletion) GetSize() int64 {
 		return x.Size
 	}
 	return 0
+}
+
+func (x *Deletion) GetSetAside() bool {
+	if x != nil {
+		return x.SetAside
+	}
+	return false
 }
 
 // Notification is whom a bucket tells of what.
@@ -1283,6 +1291,7 @@ type Record struct {
 	MovedAt       int64  `protobuf:"varint,22,opt,name=moved_at,json=movedAt,proto3" json:"moved_at,omitempty"`          // when it was moved onto older versions, in milliseconds since 1970
 	Folder        uint64 `protobuf:"varint,23,opt,name=folder,proto3" json:"folder,omitempty"`                           // of a subfolder's entry: its number. In an export: the folder that holds the version
 	Virtual       bool   `protobuf:"varint,24,opt,name=virtual,proto3" json:"virtual,omitempty"`                         // never stored: the delete marker is that of a deleted folder
+	SetAside      bool   `protobuf:"varint,25,opt,name=set_aside,json=setAside,proto3" json:"set_aside,omitempty"`       // of a delete marker: see Delete.set_aside
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1481,6 +1490,13 @@ func (x *Record) GetFolder() uint64 {
 func (x *Record) GetVirtual() bool {
 	if x != nil {
 		return x.Virtual
+	}
+	return false
+}
+
+func (x *Record) GetSetAside() bool {
+	if x != nil {
+		return x.SetAside
 	}
 	return false
 }
@@ -2559,8 +2575,9 @@ type Delete struct {
 	Modified      int64                  `protobuf:"varint,6,opt,name=modified,proto3" json:"modified,omitempty"`
 	Random        uint64                 `protobuf:"fixed64,7,opt,name=random,proto3" json:"random,omitempty"`
 	Owner         []byte                 `protobuf:"bytes,8,opt,name=owner,proto3" json:"owner,omitempty"`
-	Now           int64                  `protobuf:"varint,9,opt,name=now,proto3" json:"now,omitempty"`        // what locks are held against, in milliseconds since 1970
-	Bypass        bool                   `protobuf:"varint,10,opt,name=bypass,proto3" json:"bypass,omitempty"` // of governance retention
+	Now           int64                  `protobuf:"varint,9,opt,name=now,proto3" json:"now,omitempty"`                            // what locks are held against, in milliseconds since 1970
+	Bypass        bool                   `protobuf:"varint,10,opt,name=bypass,proto3" json:"bypass,omitempty"`                     // of governance retention
+	SetAside      bool                   `protobuf:"varint,11,opt,name=set_aside,json=setAside,proto3" json:"set_aside,omitempty"` // in a tree: the file goes on in what comes to its key within 15 minutes. Needs format 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2654,6 +2671,13 @@ func (x *Delete) GetNow() int64 {
 func (x *Delete) GetBypass() bool {
 	if x != nil {
 		return x.Bypass
+	}
+	return false
+}
+
+func (x *Delete) GetSetAside() bool {
+	if x != nil {
+		return x.SetAside
 	}
 	return false
 }
@@ -4366,6 +4390,8 @@ type Move struct {
 	Source        *Condition             `protobuf:"bytes,5,opt,name=source,proto3" json:"source,omitempty"` // with the lock tokens for both paths
 	Target        *Condition             `protobuf:"bytes,6,opt,name=target,proto3" json:"target,omitempty"`
 	Stamp         *Stamp                 `protobuf:"bytes,7,opt,name=stamp,proto3" json:"stamp,omitempty"`
+	OldMediaType  []byte                 `protobuf:"bytes,8,opt,name=old_media_type,json=oldMediaType,proto3" json:"old_media_type,omitempty"` // if the file's head has this one, it gets the new one
+	NewMediaType  []byte                 `protobuf:"bytes,9,opt,name=new_media_type,json=newMediaType,proto3" json:"new_media_type,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4445,6 +4471,20 @@ func (x *Move) GetTarget() *Condition {
 func (x *Move) GetStamp() *Stamp {
 	if x != nil {
 		return x.Stamp
+	}
+	return nil
+}
+
+func (x *Move) GetOldMediaType() []byte {
+	if x != nil {
+		return x.OldMediaType
+	}
+	return nil
+}
+
+func (x *Move) GetNewMediaType() []byte {
+	if x != nil {
+		return x.NewMediaType
 	}
 	return nil
 }
@@ -6200,12 +6240,13 @@ const file_index_proto_rawDesc = "" +
 	"\tis_folder\x18\x02 \x01(\bR\bisFolder\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\fR\x04name\x12\x1a\n" +
 	"\bversions\x18\x04 \x01(\x03R\bversions\x12\x1a\n" +
-	"\bdeletion\x18\x05 \x01(\x04R\bdeletion\"^\n" +
+	"\bdeletion\x18\x05 \x01(\x04R\bdeletion\"{\n" +
 	"\bDeletion\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x16\n" +
 	"\x06author\x18\x03 \x01(\fR\x06author\x12\x12\n" +
-	"\x04size\x18\x04 \x01(\x03R\x04size\"\x8f\x01\n" +
+	"\x04size\x18\x04 \x01(\x03R\x04size\x12\x1b\n" +
+	"\tset_aside\x18\x05 \x01(\bR\bsetAside\"\x8f\x01\n" +
 	"\fNotification\x12\x1f\n" +
 	"\vbucket_name\x18\x01 \x01(\fR\n" +
 	"bucketName\x12\x14\n" +
@@ -6253,7 +6294,7 @@ const file_index_proto_rawDesc = "" +
 	"\talgorithm\x18\x01 \x01(\rR\talgorithm\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\rR\x04type\x12\x10\n" +
 	"\x03sum\x18\x03 \x01(\fR\x03sum\x12\x14\n" +
-	"\x05parts\x18\x04 \x01(\rR\x05parts\"\xa5\x05\n" +
+	"\x05parts\x18\x04 \x01(\rR\x05parts\"\xc2\x05\n" +
 	"\x06Record\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06random\x18\x02 \x01(\x06R\x06random\x12#\n" +
@@ -6282,7 +6323,8 @@ const file_index_proto_rawDesc = "" +
 	"contentSeq\x12\x19\n" +
 	"\bmoved_at\x18\x16 \x01(\x03R\amovedAt\x12\x16\n" +
 	"\x06folder\x18\x17 \x01(\x04R\x06folder\x12\x18\n" +
-	"\avirtual\x18\x18 \x01(\bR\avirtual\"0\n" +
+	"\avirtual\x18\x18 \x01(\bR\avirtual\x12\x1b\n" +
+	"\tset_aside\x18\x19 \x01(\bR\bsetAside\"0\n" +
 	"\x04Pair\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\"\xba\x02\n" +
@@ -6379,7 +6421,7 @@ const file_index_proto_rawDesc = "" +
 	"\x06copied\x18\t \x01(\bR\x06copied\x12,\n" +
 	"\x06limits\x18\n" +
 	" \x01(\v2\x14.grange.index.LimitsR\x06limits\x12\x16\n" +
-	"\x06layout\x18\v \x01(\x04R\x06layoutJ\x04\b\x06\x10\a\"\x82\x02\n" +
+	"\x06layout\x18\v \x01(\x04R\x06layoutJ\x04\b\x06\x10\a\"\x9f\x02\n" +
 	"\x06Delete\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x1d\n" +
@@ -6391,7 +6433,8 @@ const file_index_proto_rawDesc = "" +
 	"\x05owner\x18\b \x01(\fR\x05owner\x12\x10\n" +
 	"\x03now\x18\t \x01(\x03R\x03now\x12\x16\n" +
 	"\x06bypass\x18\n" +
-	" \x01(\bR\x06bypassJ\x04\b\x04\x10\x05\"T\n" +
+	" \x01(\bR\x06bypass\x12\x1b\n" +
+	"\tset_aside\x18\v \x01(\bR\bsetAsideJ\x04\b\x04\x10\x05\"T\n" +
 	"\n" +
 	"DeleteMany\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12.\n" +
@@ -6527,7 +6570,7 @@ const file_index_proto_rawDesc = "" +
 	"\x04time\x18\x01 \x01(\x03R\x04time\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x16\n" +
 	"\x06random\x18\x03 \x01(\x06R\x06random\x12\x14\n" +
-	"\x05owner\x18\x04 \x01(\fR\x05owner\"\xe9\x01\n" +
+	"\x05owner\x18\x04 \x01(\fR\x05owner\"\xb5\x02\n" +
 	"\x04Move\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\fR\x04from\x12\x0e\n" +
@@ -6535,7 +6578,9 @@ const file_index_proto_rawDesc = "" +
 	"\areplace\x18\x04 \x01(\bR\areplace\x12/\n" +
 	"\x06source\x18\x05 \x01(\v2\x17.grange.index.ConditionR\x06source\x12/\n" +
 	"\x06target\x18\x06 \x01(\v2\x17.grange.index.ConditionR\x06target\x12)\n" +
-	"\x05stamp\x18\a \x01(\v2\x13.grange.index.StampR\x05stamp\"\x86\x01\n" +
+	"\x05stamp\x18\a \x01(\v2\x13.grange.index.StampR\x05stamp\x12$\n" +
+	"\x0eold_media_type\x18\b \x01(\fR\foldMediaType\x12$\n" +
+	"\x0enew_media_type\x18\t \x01(\fR\fnewMediaType\"\x86\x01\n" +
 	"\fDeleteFolder\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\fR\x04path\x12\x1f\n" +

@@ -209,6 +209,7 @@ func deleteToPB(c *Delete) *indexpb.Delete {
 		Owner:     engine.OrNil(c.Owner[:]),
 		Now:       engine.Millis(c.Now),
 		Bypass:    c.Bypass,
+		SetAside:  c.SetAside,
 	}
 	d.VersionId = versionIDToPB(c.VersionID)
 	return d

@@ -62,6 +62,7 @@ func (ch *chain) deleteObject(p *indexpb.Delete, events removal) (*indexpb.Resul
 	if err := ch.name(marker, p.GetRandom()); err != nil {
 		return nil, err
 	}
+	marker.SetAside = p.GetSetAside() && marker.File != 0
 	return (&write{chain: ch, replaced: replaced}).finish(marker, events.marked)
 }
 

@@ -16,6 +16,8 @@ import (
 const (
 	// MaxMovedVersions is how many versions of one key a command moves or converts.
 	MaxMovedVersions = 10_000
+	// SetAsideLasts is how long an editor may take to write a file after it has set the old one aside.
+	SetAsideLasts = 15 * time.Minute
 	// maxDeletedFolders is how many deleted folders one name can have in a folder.
 	maxDeletedFolders = 32
 	// maxTreeSteps bounds the folders and moved versions that one command works on. A key counts once for each folder
@@ -28,8 +30,7 @@ type NodeID uint64
 
 // TreeInfo is what a version has in a tree.
 type TreeInfo struct {
-	// FileID is the same for all versions of a file. A Put that names the file which was deleted last at its key brings
-	// that file back; any other id is ignored.
+	// FileID is the same for all versions of a file.
 	FileID NodeID
 	// Author is the engine.Origin.Principal of the write; "": not known.
 	Author string
@@ -59,10 +60,19 @@ type Node struct {
 
 // Deletion is an entry of the trash.
 type Deletion struct {
-	Seq    uint64 // names it
-	Node   NodeID // that was deleted
-	Time   time.Time
-	Author string // as in TreeInfo
+	Seq      uint64 // names it
+	Node     NodeID // that was deleted
+	Time     time.Time
+	Author   string // as in TreeInfo
+	SetAside bool   // as in Delete
+}
+
+// IsPresent reports whether the node is a current file or folder, or a file that an editor is saving.
+func (n *Node) IsPresent(now time.Time) bool {
+	if d := n.Deleted; d != nil {
+		return d.SetAside && now.Sub(d.Time).Abs() < SetAsideLasts
+	}
+	return !n.IsFolder || n.Objects > 0
 }
 
 // Stamp is what a command on a tree gives to the delete markers and the ids that it makes.
@@ -93,7 +103,9 @@ type Move struct {
 	Replace bool
 	// Source and Target are conditions on files. Source has the lock tokens for both paths.
 	Source, Target Condition
-	Stamp          Stamp
+	// A file that has OldMediaType gets NewMediaType.
+	OldMediaType, NewMediaType string
+	Stamp                      Stamp
 }
 
 // DeleteFolder moves a folder to the trash. Result.Version.Seq names the deletion. It is NotFound without a current
@@ -134,6 +146,7 @@ func (c Move) ToPB(m *indexpb.Command) {
 	m.Kind = &indexpb.Command_Move{Move: &indexpb.Move{
 		Bucket: uint64(c.Bucket), From: []byte(c.From), To: []byte(c.To), Replace: c.Replace,
 		Source: conditionToPB(c.Source), Target: conditionToPB(c.Target), Stamp: c.Stamp.toPB(),
+		OldMediaType: []byte(c.OldMediaType), NewMediaType: []byte(c.NewMediaType),
 	}}
 }
 

@@ -1,7 +1,9 @@
 package object
 
 import (
+	"bytes"
 	"cmp"
+	"errors"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -19,6 +21,9 @@ type fileMove struct {
 	markers  []*indexpb.Record // of the file, which are dropped
 	stamp    *indexpb.Stamp
 	origin   contentOrigin
+	// continues is the file at the destination whose next version arrives; 0: the file that moves stays itself.
+	continues                  uint64
+	oldMediaType, newMediaType []byte
 }
 
 func (c *change) moveFile(p *indexpb.Move) (*indexpb.Result, error) {
@@ -41,8 +46,14 @@ func (c *change) moveFile(p *indexpb.Move) (*indexpb.Result, error) {
 	if code := from.mayChange(p.GetSource(), true); code != engine.OK {
 		return engine.Refuse(code), nil
 	}
-	m := &fileMove{from: from, to: to, stamp: p.GetStamp(), origin: newContent}
-	if to.head != nil {
+	m := &fileMove{
+		from: from, to: to, stamp: p.GetStamp(), origin: newContent, oldMediaType: p.GetOldMediaType(),
+		newMediaType: p.GetNewMediaType(),
+	}
+	if m.continues, err = to.continuedFile(m.stamp.Time); err != nil {
+		return nil, err
+	}
+	if m.continues != 0 {
 		m.versions = []*indexpb.Record{from.head}
 		return m.run()
 	}
@@ -119,7 +130,7 @@ func (m *fileMove) run() (*indexpb.Result, error) {
 	}
 
 	wasCurrent := from.isHead(m.versions[0])
-	file := cmp.Or(to.head.GetFile(), m.versions[0].File)
+	file := cmp.Or(m.continues, m.versions[0].File)
 	for _, rec := range slices.Concat(m.markers, m.versions) {
 		if err := from.unlink(rec); err != nil {
 			return nil, err
@@ -139,7 +150,7 @@ func (m *fileMove) run() (*indexpb.Result, error) {
 		if renumber {
 			m.renumber(rec)
 		}
-		if err := to.push(rec); err != nil {
+		if err := errors.Join(m.renameMediaType(rec), to.push(rec)); err != nil {
 			return nil, err
 		}
 	}
@@ -160,6 +171,19 @@ func (m *fileMove) clashingNull() (*indexpb.Record, error) {
 		return nil, nil
 	}
 	return m.to.null()
+}
+
+func (m *fileMove) renameMediaType(rec *indexpb.Record) error {
+	if bytes.Equal(m.oldMediaType, m.newMediaType) {
+		return nil
+	}
+	return alterMeta(rec, func(meta *indexpb.Meta) {
+		for _, header := range meta.Headers {
+			if string(header.Name) == "content-type" && bytes.Equal(header.Value, m.oldMediaType) {
+				header.Value = m.newMediaType
+			}
+		}
+	})
 }
 
 func (m *fileMove) renumber(rec *indexpb.Record) {

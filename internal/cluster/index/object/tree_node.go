@@ -55,7 +55,7 @@ func (c *change) newNodeID() (uint64, error) {
 
 // assignFile sets what a new version has in a tree.
 func (ch *chain) assignFile(rec *indexpb.Record) (err error) {
-	wanted, contentKey := rec.File, rec.ContentKey
+	contentKey := rec.ContentKey
 	clearTreeFields(ch.key, rec)
 	if !ch.at.inTree {
 		return nil
@@ -66,25 +66,27 @@ func (ch *chain) assignFile(rec *indexpb.Record) (err error) {
 		return nil
 	}
 	rec.ContentKey = []byte(cmp.Or(string(contentKey), ch.key))
-	if rec.File != 0 {
-		return nil
-	}
-	if wanted != 0 {
-		marker, err := ch.firstOther(ch.at)
-		if err != nil {
-			return err
-		}
-		node, err := ch.node(ch.bucket, wanted)
-		if err != nil {
-			return err
-		}
-		if marker.GetFile() == wanted && ch.holds(node) {
-			rec.File = wanted
-			return nil
-		}
+	if rec.File, err = ch.continuedFile(max(rec.Modified, rec.ImportedAt)); rec.File != 0 || err != nil {
+		return err
 	}
 	rec.File, err = ch.newNodeID()
 	return err
+}
+
+// continuedFile is the file whose next version is what arrives at a time: the current one, or one that was set aside
+// just before; 0: none.
+func (ch *chain) continuedFile(at int64) (uint64, error) {
+	if ch.head != nil || !ch.hasOthers() {
+		return ch.head.GetFile(), nil
+	}
+	marker, err := ch.firstOther(ch.at)
+	if !marker.GetSetAside() || max(at-marker.Modified, marker.Modified-at) >= SetAsideLasts.Milliseconds() {
+		return 0, err
+	}
+	if n, err := ch.node(ch.bucket, marker.File); !ch.holds(n) {
+		return 0, err
+	}
+	return marker.File, nil
 }
 
 // clearTreeFields makes a record fit for a flat bucket. It reports whether its content is then still found.
@@ -92,7 +94,7 @@ func clearTreeFields(key string, rec *indexpb.Record) bool {
 	contentKey, contentSeq := contentOf(key, rec)
 	rec.File, rec.Folder, rec.ContentSeq, rec.MovedAt = 0, 0, 0, 0
 	rec.Author, rec.ContentKey = nil, nil
-	rec.Virtual = false
+	rec.Virtual, rec.SetAside = false, false
 	return contentKey == key && contentSeq == rec.Seq
 }
 
@@ -226,6 +228,6 @@ func (ch *chain) putInTrash(n *indexpb.Node, last *indexpb.Record) error {
 	}
 	n.Deletion = event.Seq
 	return ch.tx.Set(ch.keys().numbered(tableTrash, ch.bucket, ^event.Seq), &indexpb.Deletion{
-		Node: last.File, Time: event.Modified, Author: event.Author, Size: last.Size,
+		Node: last.File, Time: event.Modified, Author: event.Author, Size: last.Size, SetAside: event.SetAside,
 	})
 }

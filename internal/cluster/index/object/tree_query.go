@@ -22,8 +22,7 @@ type FolderQuery struct {
 	Path   string
 }
 
-// NodesQuery asks where files and folders are. Answer.Nodes leaves out those that are gone for good, and folders that
-// are empty.
+// NodesQuery asks where files and folders are. Answer.Nodes leaves out those that are gone for good.
 type NodesQuery struct {
 	Bucket id.Bucket
 	IDs    []NodeID
@@ -96,7 +95,7 @@ func (v *View) describeNode(b id.Bucket, nodeID NodeID) (*Node, error) {
 	}
 	n := &Node{ID: nodeID, Path: path + string(stored.Name)}
 	if stored.IsFolder {
-		if n, err = v.describeFolder(b, stored.Folder, path); err != nil || n.Objects == 0 {
+		if n, err = v.describeFolder(b, stored.Folder, path); err != nil {
 			return nil, err
 		}
 	}
@@ -193,7 +192,9 @@ func (n *Node) toPB() *indexpb.NodeEntry {
 	}
 	if d := n.Deleted; d != nil {
 		p.DeletionSeq = d.Seq
-		p.Deletion = &indexpb.Deletion{Node: uint64(d.Node), Time: engine.Millis(d.Time), Author: []byte(d.Author)}
+		p.Deletion = &indexpb.Deletion{
+			Node: uint64(d.Node), Time: engine.Millis(d.Time), Author: []byte(d.Author), SetAside: d.SetAside,
+		}
 	}
 	return p
 }
@@ -211,6 +212,7 @@ func deletionFromPB(seq uint64, p *indexpb.Deletion) *Deletion {
 	}
 	return &Deletion{
 		Seq: seq, Node: NodeID(p.GetNode()), Time: engine.FromMillis(p.GetTime()), Author: string(p.GetAuthor()),
+		SetAside: p.GetSetAside(),
 	}
 }
 

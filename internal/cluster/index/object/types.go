@@ -9,6 +9,7 @@ import (
 	"grange/internal/cluster/block"
 	"grange/internal/cluster/index/engine"
 	"grange/internal/lib/checksum"
+	"grange/internal/lib/format"
 	"grange/internal/lib/id"
 )
 
@@ -186,6 +187,17 @@ type Delete struct {
 	// Governance.
 	Now    time.Time
 	Bypass bool
+	// SetAside says that an editor has copied the file of a tree to another name, and is about to save. What comes to the
+	// key within SetAsideLasts is the file's next version. It needs format.Six.
+	SetAside bool
+}
+
+// NeedsFormat is the format that the cluster needs for what stands in the command.
+func (c Delete) NeedsFormat() uint32 {
+	if c.SetAside {
+		return format.Six
+	}
+	return format.One
 }
 
 // DeleteMany removes many keys of one bucket; each answers for itself in Result.Results.
