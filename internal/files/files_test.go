@@ -19,6 +19,7 @@ import (
 	"grange/internal/identity/password"
 	"grange/internal/identity/people"
 	"grange/internal/lib/admission"
+	"grange/internal/lib/format"
 	"grange/internal/store"
 	"grange/internal/store/access"
 	"grange/internal/store/storetest"
@@ -40,6 +41,11 @@ var (
 )
 
 func newWorld(t *testing.T, paths ...string) *world { return newWorldOn(t, storetest.New(t), paths...) }
+
+// newFlatWorld is at format 5, where buckets have no ids.
+func newFlatWorld(t *testing.T, paths ...string) *world {
+	return newWorldOn(t, storetest.NewAtFormat(t, format.Five), paths...)
+}
 
 func newWorldOn(t *testing.T, parts *storetest.Parts, paths ...string) *world {
 	t.Parallel()
@@ -158,7 +164,7 @@ func TestDeletedFilesComeBackUntilTheTrashIsEmptied(t *testing.T) {
 	for _, path := range []string{"a", "a", "ab", "d/", "never"} {
 		w.is(w.tree().Delete(ctx, path), nil)
 	}
-	w.lists("a ab d/")(w.tree().Trash(ctx, "", ""))
+	w.lists("d/ ab a")(w.tree().Trash(ctx, "", ""))
 	w.is(w.tree().Remove(ctx), store.ErrNotEmpty)
 	w.is(w.tree().Undelete(ctx, "a", 0), nil)
 	w.is(w.tree().EmptyTrash(ctx), nil)
@@ -298,12 +304,8 @@ func TestLinkShowsItsFolderAsItIsAndNoMore(t *testing.T) {
 
 func TestLinkEnds(t *testing.T) {
 	for how, end := range map[string]func(*world) error{
-		"in time":         func(w *world) error { w.passed = 2 * time.Hour; return nil },
-		"with its file":   func(w *world) error { return w.tree().Delete(w.Context(), "d/") },
-		"when that moves": func(w *world) error { return w.tree().Move(w.Context(), "d/a", "b") },
-		"when that is renamed like a backup in the console": func(w *world) error {
-			return w.tree().Move(w.Context(), "d/a", "d/a.bak")
-		},
+		"in time":       func(w *world) error { w.passed = 2 * time.Hour; return nil },
+		"with its file": func(w *world) error { return w.tree().Delete(w.Context(), "d/") },
 		"with its maker": func(w *world) error {
 			return second(w.o.People.SetState(w.Context(), operator, w.ada.ID, people.Suspended))
 		},
@@ -322,6 +324,15 @@ func TestLinkEnds(t *testing.T) {
 			w.is(errors.Join(w.Tidy(t.Context()), second(w.visit(l)), end(w)), nil)
 			w.is(second(w.visit(l)), ErrNoLink)
 		})
+	}
+}
+
+func TestLinkWithoutIDsEndsWhenItsFileMoves(t *testing.T) {
+	w := newFlatWorld(t, "d/a", "d/b")
+	for from, to := range map[string]string{"d/a": "a", "d/b": "d/b.bak"} {
+		l := w.share(w.tree(), NewLink{Path: from})
+		w.is(errors.Join(second(w.visit(l)), w.tree().Move(t.Context(), from, to)), nil)
+		w.is(second(w.visit(l)), ErrNoLink)
 	}
 }
 

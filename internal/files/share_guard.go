@@ -1,7 +1,7 @@
 package files
 
 // This file keeps shares right for writers that know nothing of them, such as S3 clients. A bucket with ids needs it
-// only to recognize an editor's save.
+// only to recognize an editor's save, and to keep the recipients' lists of folders up to date.
 //
 // A key can vanish in many ways: by a client, a lifecycle rule, an operator. So the check is on the other side: before
 // a write, a share that covers its key ends if nothing is at the share's path. No crash between two steps can then
@@ -92,7 +92,9 @@ func (s GuardedStore) DeleteObject(
 		if err := s.beforeWrite(ctx, b, o.Key); err != nil {
 			return store.DeleteResult{}, err
 		}
-		return s.Store.DeleteObject(ctx, b, o)
+		result, err := s.Store.DeleteObject(ctx, b, o)
+		s.files.refreshSharesOf(ctx, b, o.Key)
+		return result, err
 	}
 	t := s.treeOf(b)
 	setAside, err := t.isSharedAndSetAside(ctx, o.Key)
@@ -104,6 +106,7 @@ func (s GuardedStore) DeleteObject(
 	if err == nil && setAside {
 		s.files.logFailure(ctx, "hold a share", t.holdShareForSave(ctx, o.Key, s.files.o.Now().Add(saveLasts)))
 	}
+	s.files.refreshSharesOf(ctx, b, o.Key)
 	return result, err
 }
 
@@ -126,7 +129,13 @@ func (s GuardedStore) DeleteObjects(
 			break
 		}
 	}
-	return s.Store.DeleteObjects(ctx, b, all)
+	results, err := s.Store.DeleteObjects(ctx, b, all)
+	keys := make([]string, len(all))
+	for i := range all {
+		keys[i] = all[i].Key
+	}
+	s.files.refreshSharesOf(ctx, b, keys...)
+	return results, err
 }
 
 // isSharedAndSetAside reports whether a key is a shared file that has a fresh copy beside it, under a name that editors

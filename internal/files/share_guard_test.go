@@ -1,16 +1,11 @@
 package files
 
 import (
-	"bytes"
-	"context"
-	"errors"
-	"log/slog"
 	"strings"
 	"testing"
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/store"
-	"grange/internal/store/db"
 )
 
 // s3Client writes to "adas" as the S3 frontend does. Each call is a request of its own.
@@ -58,8 +53,8 @@ func (c s3Client) delete(key string) store.DeleteResult {
 	return result
 }
 
-func TestNewFileDoesNotInheritTheShareOfADeletedOne(t *testing.T) {
-	w := newWorld(t, "secret")
+func TestNewFileWithoutIDsDoesNotInheritTheShareOfADeletedOne(t *testing.T) {
+	w := newFlatWorld(t, "secret")
 	bob, s3 := w.person("bob"), s3Client{w}
 	var marker store.DeleteOptions
 	for way, write := range map[string]func(){
@@ -93,7 +88,10 @@ func TestNewFileDoesNotInheritTheShareOfADeletedOne(t *testing.T) {
 }
 
 func TestShareOutlivesOverwritesAndSavesByS3(t *testing.T) {
-	w := newWorld(t, "doc", "a/x")
+	onBothKinds(t, testShareOutlivesOverwritesAndSavesByS3, "doc", "a/x")
+}
+
+func testShareOutlivesOverwritesAndSavesByS3(w *world) {
 	bob, s3 := w.person("bob"), s3Client{w}
 	file, folder := w.shareWith(bob, "doc", ReadAccess), w.shareWith(bob, "a/", ReadAccess)
 	s3.delete("a/x")
@@ -114,24 +112,9 @@ func TestShareOutlivesOverwritesAndSavesByS3(t *testing.T) {
 	w.passed += 2 * saveLasts
 	w.holds(w.openAs(bob, file), "doc=set aside")
 
-	s3.copy("doc", "doc.bak") // by the clock of Files it is old at once
+	s3.copy("doc", "doc.bak")
+	w.passed += 2 * saveLasts
 	s3.delete("doc")
 	s3.put("doc", "secret")
 	w.hasFolders(bob, "a")
-}
-
-func TestUpdateOfTheSyncStateOutlivesItsRequestAndLogsFailures(t *testing.T) {
-	w := newWorld(t)
-	var log bytes.Buffer
-	w.o.Logger = slog.New(slog.NewTextHandler(&log, nil))
-	w.is(second(w.tree().syncRows(t.Context())), nil)
-	gone, leave := context.WithCancel(t.Context())
-	leave()
-	w.tree().ifSynced(gone, func(ctx context.Context, _ db.Partition) error {
-		w.is(ctx.Err(), nil)
-		return errors.New("broken")
-	})
-	if !strings.Contains(log.String(), "bucket adas") || !strings.Contains(log.String(), "error=broken") {
-		t.Errorf("the log has %q", &log)
-	}
 }

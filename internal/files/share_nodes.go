@@ -96,6 +96,17 @@ func (t *Tree) refreshSharesAt(ctx context.Context, keys ...string) error {
 	return t.files.refreshShares(ctx, t.Bucket)
 }
 
+// refreshSharesOf is refreshShares after a write or a deletion, if one of its keys is itself shared. The change stands,
+// so a failure is only logged.
+func (f *Files) refreshSharesOf(ctx context.Context, b *catalog.Bucket, keys ...string) {
+	record, err := readFolderRecord(b)
+	isChanged := func(s *shareRecord) bool { return s.Node != 0 && slices.Contains(keys, s.Path) }
+	if err == nil && record.findShare(isChanged) != nil {
+		err = f.refreshShares(ctx, b)
+	}
+	f.logFailure(ctx, "update shares", err)
+}
+
 // refreshShares copies into a folder's record where the shared files are, and which of them are deleted.
 func (f *Files) refreshShares(ctx context.Context, b *catalog.Bucket) error {
 	return f.changeFolderRecord(ctx, b.ID, func(record *folderRecord) error {

@@ -211,8 +211,8 @@ func TestRecipientDestroysNothingAndUsesTheOwnersQuota(t *testing.T) {
 	w.is(w.put(w.openAs(bob, folderID), "large", strings.Repeat("x", 200)), store.ErrQuota)
 }
 
-func TestShareFollowsItsFolderAndEndsWithIt(t *testing.T) {
-	w, ctx := newWorld(t, "a/b/x", "file", "other", "third"), t.Context()
+func TestShareWithoutIDsFollowsItsFolderAndEndsWithIt(t *testing.T) {
+	w, ctx := newFlatWorld(t, "a/b/x", "file", "other", "third"), t.Context()
 	bob := w.person("bob")
 	folderID := w.shareWith(bob, "a/b/", ReadAccess)
 	w.shareWith(bob, "file", ReadAccess)
@@ -249,7 +249,11 @@ func TestShareFollowsItsFolderAndEndsWithIt(t *testing.T) {
 }
 
 func TestShareOfAFileOutlivesAnEditorsSave(t *testing.T) {
-	w, ctx := newWorld(t, "doc"), t.Context()
+	onBothKinds(t, testShareOfAFileOutlivesAnEditorsSave, "doc")
+}
+
+func testShareOfAFileOutlivesAnEditorsSave(w *world) {
+	ctx := w.Context()
 	bob := w.person("bob")
 	folderID := w.shareWith(bob, "doc", ReadAccess)
 	open := func() *Tree { return w.openAs(w.ada, "adas") }

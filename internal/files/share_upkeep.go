@@ -85,6 +85,7 @@ func (t *Tree) holdShareForSave(ctx context.Context, path string, ends time.Time
 
 // resumeShare keeps the share of a file whose new content has arrived.
 func (t *Tree) resumeShare(ctx context.Context, path string) error {
+	t.files.refreshSharesOf(ctx, t.Bucket, t.Key(path))
 	matches := func(s *shareRecord) bool { return s.Path == t.Key(path) && !s.Ends.IsZero() }
 	return t.changeShares(ctx, matches, func(s *shareRecord) { s.Ends = time.Time{} })
 }

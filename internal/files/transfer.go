@@ -275,7 +275,8 @@ func (t *Tree) transferFile(ctx context.Context, x *Transfer, from string) error
 	if err != nil {
 		return err
 	}
-	if IsFolder(x.From) && !IsFolder(from) {
+	// A file that is moved at once keeps its seq, so dropReplaced would take it for a part of what is replaced.
+	if IsFolder(x.From) && !IsFolder(from) && x.before == 0 {
 		if err := t.moveFileAtOnce(ctx, x, from); !errors.Is(err, store.ErrNotAtomic) {
 			return err
 		}

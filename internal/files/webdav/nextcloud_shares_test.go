@@ -3,6 +3,7 @@ package webdav
 import (
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -12,7 +13,9 @@ import (
 	"grange/internal/files/filestest"
 )
 
-// restore replaces a bucket by an empty one, with what a restore from a backup keeps of it.
+var nodeFields = regexp.MustCompile(`,"(node":\d+|has_ids":true)|"has_ids":true,?`)
+
+// restore replaces a bucket by an empty one, with what a restore keeps of it from a backup that has no file ids.
 func (a *syncApp) restore(name string) {
 	a.Helper()
 	ctx := a.Context()
@@ -25,7 +28,7 @@ func (a *syncApp) restore(name string) {
 	a.Must(err)
 	for document, content := range b.Config {
 		_, err := a.Parts.Catalog.SetDocument(ctx,
-			catalog.DocumentChange{Bucket: restored.ID, Name: document, Content: content})
+			catalog.DocumentChange{Bucket: restored.ID, Name: document, Content: nodeFields.ReplaceAll(content, nil)})
 		a.Must(err)
 	}
 }

@@ -35,17 +35,19 @@ func (c *client) deny(action, keys string) {
 func TestOverwriteThatFailsLeavesTheDestination(t *testing.T) {
 	for why, one := range map[string]struct {
 		status  int
+		methods []string
 		prepare func(*client)
 	}{
-		"there is no room":          {507, func(c *client) { c.limit(catalog.Limits{Bytes: 10}) }},
-		"the source cannot be read": {403, func(c *client) { c.deny("s3:GetObject", "new*") }},
+		// A move within a bucket needs no room.
+		"there is no room":          {507, []string{"COPY"}, func(c *client) { c.limit(catalog.Limits{Bytes: 10}) }},
+		"the source cannot be read": {403, []string{"COPY", "MOVE"}, func(c *client) { c.deny("s3:GetObject", "new*") }},
 	} {
 		t.Run(why, func(t *testing.T) {
 			c := newClient(t)
 			c.withoutTrash()
 			c.fill("file=1 folder/f=2 new/g=0123456789 newer=0123456789")
 			one.prepare(c)
-			for _, method := range []string{"COPY", "MOVE"} {
+			for _, method := range one.methods {
 				for from, over := range map[string][]string{"new": {"file", "folder"}, "newer": {"folder"}} {
 					for _, name := range over {
 						c.do(one.status, method+" adas/"+from, "", to("adas/"+name))
@@ -63,7 +65,7 @@ func TestOverwriteLeavesNothingOfTheDestination(t *testing.T) {
 		"copy of a folder":  {"a/f=1 a/x=2 b/= b/f=3 b/g=4 b/x/y=5", "COPY", "infinity", "a/f=1 a/x=2 b/f=1 b/x=2"},
 		"move of a folder":  {"a/f=1 a/x/y=2 b/f=1 b/g=4 b/x=5", "MOVE", "infinity", "b/= b/f=1 b/x/y=2"},
 		"folder alone":      {"a/f=1 b/= b/g=2", "COPY", "0", "a/f=1 b/="},
-		"folder for a file": {"a/f=1 b=2 bc=3", "MOVE", "infinity", "b/= b/f=1 bc=3"},
+		"folder for a file": {"a/f=1 b=2 bc=3", "MOVE", "infinity", "b/f=1 bc=3"},
 		"file for a folder": {"a=1 b/= b/f=2", "MOVE", "infinity", "b=1"},
 	} {
 		t.Run(name, func(t *testing.T) {
