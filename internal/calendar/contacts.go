@@ -29,7 +29,7 @@ type Contact struct {
 
 // Contacts lists those that have all the words, whatever their case and accents, by title.
 func Contacts(ctx context.Context, words string, books ...*Collection) (all []*Contact, err error) {
-	wanted := strings.Fields(phrase.Fold(words))
+	wanted := strings.Fields(phrase.FoldForSearch(words))
 	for i := 0; err == nil && i < len(books); i++ {
 		err = books[i].Abridged().Each(ctx, Range{}, func(o *Object) error {
 			card, err := vcard.Parse(o.Data)
@@ -54,7 +54,7 @@ func hasWords(card vcard.Card, words []string) bool {
 	for _, number := range card.Values("TEL") {
 		texts = append(texts, digitsOf(number))
 	}
-	text := phrase.Fold(strings.Join(texts, " "))
+	text := phrase.FoldForSearch(strings.Join(texts, " "))
 	return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(text, word) })
 }
 

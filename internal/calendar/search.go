@@ -26,16 +26,11 @@ type SearchResult struct {
 	Truncated bool
 }
 
-// spellings are what phrase.Fold leaves apart and keyboards do not.
-var spellings = strings.NewReplacer("œ", "oe", "æ", "ae", "ß", "ss", "’", "'")
-
-func foldForSearch(text string) string { return spellings.Replace(phrase.Fold(text)) }
-
 // Search finds the events that have all the words in their title, place, notes or guests, whatever their case and
 // accents. Times are in the zone of now. It computes for agendaTime at most.
 func Search(ctx context.Context, text string, now time.Time, calendars ...*Collection) (*SearchResult, error) {
 	result := &SearchResult{}
-	words := strings.Fields(foldForSearch(text))
+	words := strings.Fields(phrase.FoldForSearch(text))
 	if len(words) == 0 {
 		return result, nil
 	}
@@ -80,7 +75,7 @@ func hasAllWords(part *ical.Component, words []string) bool {
 			texts = append(texts, address)
 		}
 	}
-	text := foldForSearch(strings.Join(texts, " "))
+	text := phrase.FoldForSearch(strings.Join(texts, " "))
 	return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(text, word) })
 }
 

@@ -287,3 +287,16 @@ func TestReadOnlyShareOffersAndTakesNoChange(t *testing.T) {
 	bob.wantRows("/files/bobs?path=f/", "f/a.txt")
 	bob.wantContent("f/a.txt", "in f/a.txt")
 }
+
+func TestEditsToDifferentParagraphsAreMerged(t *testing.T) {
+	t.Parallel()
+	bob := newWorld(t).bobWithFiles()
+	const edit, view, form = "/files/bobs/edit?path=a.txt", "/files/bobs?path=a.txt", `/files/bobs/edit[^"]*`
+	bob.upload("a.txt", "one\r\n\r\ntwo\r\n", time.Unix(1, 0))
+	opened := bob.get(edit)
+	bob.submit(opened, form, "", "text", "1\n\ntwo\n")
+	for range 2 {
+		bob.want("the second edit", bob.submit(opened, form, "", "text", "one\n\n2\n"), 200, view, "merged")
+		bob.wantContent("a.txt", "1\r\n\r\n2\r\n")
+	}
+}

@@ -78,6 +78,8 @@ func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
 		"grant.":               append(constants(t, "../identity/people", "GrantKind"), string(files.GrantShare)),
 		"holding.":             constants(t, "../identity/userdata", "HoldingType"),
 		"access.":              {"none", "read", "write", "members.none", "members.read", "members.write"},
+		"change.":              {"added", "updated", "deleted", "restored"},
+		"rewind.":              {"updated", "deleted", "moved", "restored"},
 		"sharing.mail.":        {"read", "write"},
 		"allow.":               constants(t, "../mail/mta", "AllowKind"),
 		"phrase.site.refused.": constants(t, "../web/site", "Code"),

@@ -13,9 +13,9 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/people"
 	"grange/internal/identity/userdata"
+	"grange/internal/store"
 	"grange/internal/store/access"
 	"grange/internal/store/db"
-	"grange/internal/store/lifecycle"
 	"grange/internal/web/site"
 )
 
@@ -67,7 +67,7 @@ func (f *Files) s3Grants(b *catalog.Bucket) (all []people.Grant) {
 	if access.NewRules(&f.documents, b).ListsCount() { // any object may have a public ACL then
 		add(people.GrantBucketACL, map[string][]byte{access.ACLDocument: nil, access.OwnershipDocument: nil})
 	}
-	hasTrash := bytes.Contains(b.Config[lifecycle.Document], []byte(trashRule))
+	hasTrash := store.HasTrashRule(b)
 	if isWebsite(b) && (IsHome(b) || hasTrash || !site.WasCreatedAsSite(b)) {
 		add(people.GrantBucketWebsite, map[string][]byte{websiteDocument: nil})
 	}

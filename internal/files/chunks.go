@@ -13,6 +13,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/object"
 	"grange/internal/identity/people"
+	"grange/internal/lib/id"
 	"grange/internal/store"
 	"grange/internal/store/lifecycle"
 )
@@ -33,10 +34,14 @@ const (
 
 // ChunkedUpload is a file that a sync app sends in chunks, to any nodes, before it says where the file goes.
 //
-// Chunks count for no quota, or a file would need its size twice. PutChunk bounds them instead.
+// If the app names the file at the start, the chunks are the parts of a multipart upload there: see chunk_parts.go.
+// Other chunks count for no quota, or a file would need its size twice. PutChunk bounds them instead.
 type ChunkedUpload struct {
 	files        *Files
 	bucket       *catalog.Bucket
+	person       *people.Person
+	request      Request
+	target       *uploadTarget // set by checkOpen; nil: the app has named none
 	personPrefix string
 	prefix       string // of the chunks' keys, and the key of the upload's marker
 }
@@ -47,6 +52,7 @@ type Chunk struct {
 	Size     int64
 	Modified time.Time
 	etag     string
+	part     *object.Part // nil: it is an object of chunksBucket
 }
 
 func isChunkName(name string) bool {
@@ -54,7 +60,7 @@ func isChunkName(name string) bool {
 }
 
 // ChunkedUpload names an upload of a person, which need not exist. An impossible name is ErrPath.
-func (f *Files) ChunkedUpload(ctx context.Context, p *people.Person, name string) (*ChunkedUpload, error) {
+func (f *Files) ChunkedUpload(ctx context.Context, p *people.Person, name string, r Request) (*ChunkedUpload, error) {
 	if !isChunkName(name) {
 		return nil, ErrPath
 	}
@@ -68,7 +74,9 @@ func (f *Files) ChunkedUpload(ctx context.Context, p *people.Person, name string
 	if err != nil {
 		return nil, fmt.Errorf("open the bucket of chunks: %w", err)
 	}
-	return &ChunkedUpload{files: f, bucket: b, personPrefix: p.ID + "/", prefix: p.ID + "/" + name + "/"}, nil
+	return &ChunkedUpload{
+		files: f, bucket: b, person: p, request: r, personPrefix: p.ID + "/", prefix: p.ID + "/" + name + "/",
+	}, nil
 }
 
 // scan visits the objects below a prefix.
@@ -90,19 +98,32 @@ func (u *ChunkedUpload) scan(ctx context.Context, prefix string, visit func(*obj
 
 // checkOpen is ErrNotFound unless the upload was created, and has not expired.
 func (u *ChunkedUpload) checkOpen(ctx context.Context) error {
-	page, err := u.files.o.Store.List(ctx, u.bucket, store.ListOptions{Prefix: u.prefix, Max: 1})
+	marker, err := u.marker(ctx, u.prefix)
 	if err != nil {
-		return fmt.Errorf("find a chunked upload: %w", err)
+		return err
 	}
-	if len(page.Entries) == 0 || page.Entries[0].Key != u.prefix ||
-		u.files.o.Now().Sub(page.Entries[0].Modified) > uploadDays*24*time.Hour {
+	if u.files.o.Now().Sub(marker.Modified) > uploadDays*24*time.Hour {
 		return ErrNotFound
 	}
-	return nil
+	u.target, err = u.files.findTarget(ctx, marker)
+	return err
 }
 
-// Create begins the upload. The errors are ErrExists if it can be resumed, and store.ErrQuota.
-func (u *ChunkedUpload) Create(ctx context.Context) error {
+// marker finds the empty object of an upload, or is ErrNotFound.
+func (u *ChunkedUpload) marker(ctx context.Context, prefix string) (*object.ListEntry, error) {
+	page, err := u.files.o.Store.List(ctx, u.bucket, store.ListOptions{Prefix: prefix, Max: 1, Meta: true})
+	if err != nil {
+		return nil, fmt.Errorf("find a chunked upload: %w", err)
+	}
+	if len(page.Entries) == 0 || page.Entries[0].Key != prefix {
+		return nil, ErrNotFound
+	}
+	return &page.Entries[0], nil
+}
+
+// Create begins the upload. into and path are where the app says that the file will go; into is nil if it does not say.
+// The errors are ErrExists if the upload can be resumed, and store.ErrQuota.
+func (u *ChunkedUpload) Create(ctx context.Context, into *Tree, path string) error {
 	if err := u.checkOpen(ctx); !errors.Is(err, ErrNotFound) {
 		return cmp.Or(err, ErrExists)
 	}
@@ -112,14 +133,17 @@ func (u *ChunkedUpload) Create(ctx context.Context) error {
 	if err := u.makeRoom(ctx, u.prefix, 0, -1); err != nil {
 		return err
 	}
-	return u.put(ctx, u.prefix, nil, 0)
+	target, err := beginTarget(ctx, into, path)
+	if err != nil {
+		return err
+	}
+	return u.put(ctx, store.PutOptions{Key: u.prefix, Meta: object.Meta{User: target}})
 }
 
-func (u *ChunkedUpload) put(ctx context.Context, key string, body io.Reader, size int64) error {
-	_, err := u.files.o.Store.PutObject(ctx, u.bucket, store.PutOptions{
-		Key: key, Body: body, Size: size, Meta: object.Meta{Owner: u.bucket.Account},
-		Encryption: store.Encryption{Account: u.bucket.Account},
-	})
+func (u *ChunkedUpload) put(ctx context.Context, o store.PutOptions) error {
+	o.Meta.Owner = u.bucket.Account
+	o.Encryption.Account = u.bucket.Account
+	_, err := u.files.o.Store.PutObject(ctx, u.bucket, o)
 	return err
 }
 
@@ -132,11 +156,14 @@ func (u *ChunkedUpload) PutChunk(ctx context.Context, name string, body io.Reade
 	if err := u.checkOpen(ctx); err != nil {
 		return err
 	}
+	if number := u.partNumber(name); number > 0 {
+		return u.putPart(ctx, number, body, size)
+	}
 	key := u.prefix + name
 	if err := u.makeRoom(ctx, key, size, room); err != nil {
 		return err
 	}
-	if err := u.put(ctx, key, body, size); err != nil || room < 0 {
+	if err := u.put(ctx, store.PutOptions{Key: key, Body: body, Size: size}); err != nil || room < 0 {
 		return err
 	}
 	err := u.makeRoom(ctx, key, size, room) // other chunks may have come meanwhile
@@ -174,20 +201,43 @@ func (u *ChunkedUpload) makeRoom(ctx context.Context, key string, size, room int
 	}
 	fits := func() bool { return total.objects <= maxChunks && (room < 0 || total.bytes <= room) }
 	for prefix, one := range uploads {
-		if fits() || prefix == u.prefix || u.files.o.Now().Sub(one.lastWrite) < uploadIdle ||
-			!u.files.o.Store.TimeConfirmed() {
-			continue
+		if fits() {
+			break
 		}
-		if err := u.deleteAll(ctx, prefix); err != nil {
+		deleted, err := u.deleteIfIdle(ctx, prefix, one.lastWrite)
+		if err != nil {
 			return err
 		}
-		total.objects -= one.objects
-		total.bytes -= one.bytes
+		if deleted {
+			total.objects -= one.objects
+			total.bytes -= one.bytes
+		}
 	}
 	if !fits() {
 		return store.ErrQuota
 	}
 	return nil
+}
+
+// DeleteIdle deletes the person's other uploads that are idle, since their parts count for quotas.
+func (u *ChunkedUpload) DeleteIdle(ctx context.Context) error {
+	if err := u.makeRoom(ctx, u.prefix, 1, 0); !errors.Is(err, store.ErrQuota) { // that byte never fits
+		return err
+	}
+	return nil
+}
+
+// deleteIfIdle deletes another upload if no chunk has come for a while. lastWrite is that of its objects.
+func (u *ChunkedUpload) deleteIfIdle(ctx context.Context, prefix string, lastWrite time.Time) (deleted bool, _ error) {
+	isRecent := func(at time.Time) bool { return u.files.o.Now().Sub(at) < uploadIdle }
+	if prefix == u.prefix || isRecent(lastWrite) || !u.files.o.Store.TimeConfirmed() {
+		return false, nil
+	}
+	target, err := u.targetOf(ctx, prefix)
+	if err != nil || slices.ContainsFunc(target.chunks(), func(c Chunk) bool { return isRecent(c.Modified) }) {
+		return false, err
+	}
+	return true, u.deleteAll(ctx, prefix)
 }
 
 // Chunks lists the chunks in the order of the numbers with which their names begin, then by name. It is ErrNotFound
@@ -204,6 +254,7 @@ func (u *ChunkedUpload) Chunks(ctx context.Context) (all []Chunk, err error) {
 	if err != nil {
 		return nil, err
 	}
+	all = append(all, u.target.chunks()...)
 	slices.SortFunc(all, func(a, b Chunk) int {
 		x, y := leadingNumber(a.Name), leadingNumber(b.Name)
 		return cmp.Or(cmp.Compare(len(x), len(y)), cmp.Compare(x, y), cmp.Compare(a.Name, b.Name))
@@ -222,6 +273,12 @@ func (u *ChunkedUpload) DeleteChunk(ctx context.Context, name string) error {
 	if !isChunkName(name) {
 		return ErrPath
 	}
+	if err := u.checkOpen(ctx); err != nil && !errors.Is(err, ErrNotFound) {
+		return err
+	}
+	if number := u.partNumber(name); number > 0 {
+		return u.putPart(ctx, number, nil, 0)
+	}
 	_, err := u.files.o.Store.DeleteObject(ctx, u.bucket, store.DeleteOptions{Key: u.prefix + name})
 	return err
 }
@@ -231,6 +288,9 @@ func (u *ChunkedUpload) Delete(ctx context.Context) error { return u.deleteAll(c
 
 // deleteAll deletes an upload. Its marker sorts first, so one that is half deleted is not open.
 func (u *ChunkedUpload) deleteAll(ctx context.Context, prefix string) error {
+	if err := u.abortTarget(ctx, prefix); err != nil {
+		return err
+	}
 	var deletes []store.DeleteOptions
 	err := u.scan(ctx, prefix, func(e *object.ListEntry) { deletes = append(deletes, store.DeleteOptions{Key: e.Key}) })
 	if err != nil {
@@ -247,14 +307,14 @@ func (u *ChunkedUpload) deleteAll(ctx context.Context, prefix string) error {
 // Open reads chunks one after the other. A chunk that has changed since it was listed is store.ErrPrecondition.
 func (u *ChunkedUpload) Open(ctx context.Context, chunks []Chunk) io.ReadCloser {
 	return &chunkReader{rest: chunks, open: func(c Chunk) (*store.Object, io.ReadCloser, error) {
-		o, err := u.files.o.Store.Head(ctx, u.bucket, u.prefix+c.Name, nil)
+		o, owner, err := u.head(ctx, c)
 		if err != nil {
 			return nil, nil, fmt.Errorf("open a chunk: %w", err)
 		}
 		var body io.ReadCloser
 		if o.ETag != c.etag {
 			err = store.ErrPrecondition
-		} else if err = o.Unlock(store.Opener{Account: u.bucket.Account}); err == nil {
+		} else if err = o.Unlock(store.Opener{Account: owner}); err == nil {
 			body, err = o.Open(ctx, 0, o.Size)
 		}
 		if err != nil {
@@ -263,6 +323,15 @@ func (u *ChunkedUpload) Open(ctx context.Context, chunks []Chunk) io.ReadCloser 
 		}
 		return o, body, nil
 	}}
+}
+
+func (u *ChunkedUpload) head(ctx context.Context, c Chunk) (_ *store.Object, owner id.Account, _ error) {
+	if c.part != nil {
+		o, err := u.files.o.Store.HeadPart(ctx, u.target.bucket, &u.target.stored.Upload, c.part)
+		return o, u.target.bucket.Account, err
+	}
+	o, err := u.files.o.Store.Head(ctx, u.bucket, u.prefix+c.Name, nil)
+	return o, u.bucket.Account, err
 }
 
 // chunkReader keeps one chunk open at a time.

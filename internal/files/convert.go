@@ -1,7 +1,6 @@
 package files
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -16,7 +15,6 @@ import (
 	"grange/internal/lib/format"
 	"grange/internal/store"
 	"grange/internal/store/db"
-	"grange/internal/store/lifecycle"
 )
 
 // This file gives ids to the files of members' folders. The index converts the bucket into a tree; then its links and
@@ -24,7 +22,7 @@ import (
 
 // giveTrash has a bucket keep what is deleted, and gives it ids if that takes one step. ConvertFolders does the rest.
 func (f *Files) giveTrash(ctx context.Context, b *catalog.Bucket) error {
-	if err := f.o.Store.KeepVersions(ctx, b, trashRule, KeepDays); err != nil || isWebsite(b) {
+	if err := f.o.Store.KeepVersions(ctx, b, store.TrashRule, KeepDays); err != nil || isWebsite(b) {
 		return err
 	}
 	done, err := f.o.Store.ConvertStep(ctx, b)
@@ -63,7 +61,7 @@ func (f *Files) ConvertFolders(ctx context.Context) (failed error) {
 // isMemberFolder tells the buckets that were made or shared in the console from sites and plain S3 buckets.
 func isMemberFolder(b *catalog.Bucket) bool {
 	_, hasRecord := b.Config[folderDocument]
-	hasTrash := bytes.Contains(b.Config[lifecycle.Document], []byte(trashRule))
+	hasTrash := store.HasTrashRule(b)
 	return userdata.ClientBuckets.Matches(b.Name) && !isWebsite(b) && (hasRecord || hasTrash)
 }
 

@@ -148,6 +148,23 @@ func (t *Tree) listDeletions(ctx context.Context, folder, after string) (page Pa
 	return page, err
 }
 
+// FindDeletion returns the path of the entry of the trash with that Deletion, or ErrNotFound.
+func (t *Tree) FindDeletion(ctx context.Context, seq uint64) (path string, _ error) {
+	if !t.top.hasIDs || t.May(access.ListBucketVersions, "") != nil {
+		return "", ErrNotFound
+	}
+	_, err := t.eachRun(ctx, t.root, seq+1, 1, func(r *deletionRun) error {
+		if r.latest.Seq == seq {
+			path = r.key[len(t.root):]
+		}
+		return errEnough
+	})
+	if path == "" {
+		return "", cmp.Or(err, ErrNotFound)
+	}
+	return path, err
+}
+
 // undeleteLatest undoes the latest deletion that took a path, and is not later than seq; 0: any.
 func (t *Tree) undeleteLatest(ctx context.Context, path string, seq uint64) error {
 	key, after := t.Key(path), uint64(0)

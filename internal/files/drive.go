@@ -41,7 +41,8 @@ type Info struct {
 	Size       int64
 	Modified   time.Time // where it came from, if that is known
 	Stored     time.Time
-	ETag       string // without quotes; empty for a folder
+	Created    time.Time // where it came from; zero: not known
+	ETag       string    // without quotes; empty for a folder
 	MediaType  string
 	Checksum   string // as in Saving
 	Properties map[string]string
@@ -79,8 +80,9 @@ func (t *Tree) info(e *object.ListEntry) *Info {
 	i.folder = e.Folder
 	i.replacing = v.Meta.User[replacingKey] != ""
 	if !IsFolder(i.Path) {
-		i.Size, i.ETag, i.MediaType, i.version = e.Size, e.ETag, v.Meta.Headers["content-type"], e.ID
+		i.Size, i.ETag, i.MediaType, i.version = e.Size, e.ETag, MediaTypeOf(i.Path, &v.Meta), e.ID
 		i.file = e.FileID
+		i.Created = parseSeconds(v.Meta.User[ctimeKey])
 		i.Checksum = ChecksumOf(&v.Meta, e.Size)
 		if e.Size == 0 {
 			i.placeholder = v.Meta.User[placeholderKey]
@@ -151,7 +153,7 @@ func (f *Files) Room(ctx context.Context, p *people.Person) (used, left int64, e
 }
 
 func (f *Files) room(ctx context.Context, s store.Summary) (used, left int64) {
-	used = s.Stats.Bytes + s.Stats.UploadBytes + s.Stats.ItemBytes
+	used = s.Charged()
 	if most := f.o.Store.Room(ctx, s.Bucket); most > 0 {
 		return used, max(0, most-used)
 	}

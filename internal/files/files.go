@@ -149,7 +149,7 @@ func (f *Files) Owners(ctx context.Context, p *people.Person) ([]Owner, error) {
 			return nil, err
 		}
 		for _, s := range one.Buckets {
-			one.Bytes += s.Stats.Bytes + s.Stats.UploadBytes + s.Stats.ItemBytes
+			one.Bytes += s.Charged()
 		}
 	}
 	return all, nil

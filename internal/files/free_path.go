@@ -29,7 +29,7 @@ func (t *Tree) freePath(ctx context.Context, wanted string, reserved map[string]
 		if reserved[bare] {
 			continue
 		}
-		found, err := t.Stat(ctx, bare)
+		found, err := t.statAnySpelling(ctx, bare)
 		if err != nil {
 			return "", fmt.Errorf("look for a free name: %w", err)
 		}
@@ -76,7 +76,7 @@ func (t *Tree) CheckUploads(ctx context.Context, sources []Source) ([]UploadChec
 		if t.mayWrite(s.Path) != nil {
 			return nil // Put names the cause
 		}
-		o, err := t.store.Head(ctx, t.Bucket, t.root+s.Path, nil)
+		o, err := t.headAnySpelling(ctx, s.Path)
 		if o != nil {
 			defer o.Close()
 		}
@@ -109,7 +109,7 @@ func (t *Tree) CheckUploads(ctx context.Context, sources []Source) ([]UploadChec
 // CreateFile stores a new file of size bytes, also in a folder that does not exist yet.
 // It replaces nothing: that is ErrExists.
 func (t *Tree) CreateFile(ctx context.Context, path string, body io.Reader, size int64) error {
-	if found, err := t.Stat(ctx, path); found != nil || err != nil {
+	if found, err := t.statAnySpelling(ctx, path); found != nil || err != nil {
 		return cmp.Or(err, ErrExists)
 	}
 	saving := &Saving{Source: Source{Path: path, Size: size}, Condition: absent}

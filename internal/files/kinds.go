@@ -73,6 +73,16 @@ func (f *Files) Kinds() userdata.Kinds {
 			Restore: userdata.RevokedStays, Erase: userdata.EraseFunc(f.eraseLinks),
 		},
 		{
+			Name: "file-star", Title: "Stars on files and folders",
+			Storage: userdata.Storage{
+				Buckets: &userdata.Buckets{Pattern: starsBucket}, Rows: userdata.RowsIn(starsBucket, "", storedStars),
+			},
+			Holdings: userdata.Private, Grants: userdata.NoAccess,
+			Download: userdata.LeftOut("they name files by ids that only this cluster knows"),
+			Export:   userdata.LeftOut("they name files by ids that only this cluster knows"),
+			Restore:  userdata.LeftOut("restored files are copies with new ids"), Erase: userdata.EraseFunc(f.eraseStars),
+		},
+		{
 			Name: "mount-name", Title: "The paths of folders in drives and sync apps",
 			Storage:  userdata.Storage{Settings: []db.Schema{mountPages}},
 			Holdings: userdata.Private, Grants: userdata.NoAccess, Download: userdata.Reproducible,

@@ -49,6 +49,9 @@ func (t *Tree) moveFolderAtOnce(ctx context.Context, x *Transfer) error {
 	if !t.keepsIDs(x) || t.hasPolicy() {
 		return store.ErrNotAtomic
 	}
+	if within(t.Key(x.From), x.Into.Key(x.To)) {
+		return ErrNotFound // since the folder above it was found to be free
+	}
 	if x.Replace != nil {
 		// The destination may hold the half of this folder that an earlier try has moved file by file.
 		if source, err := t.Stat(ctx, x.From); source == nil || source.movingTo == x.destination() {

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -32,6 +33,10 @@ type Saving struct {
 	Condition object.Condition
 	// Checksum is "", or such as "SHA1:HEX". It is kept for sync apps. The caller verifies it while the body is read.
 	Checksum string
+	// Created is when the file was made where it comes from; zero: as Was has it.
+	Created time.Time
+	// Parts, if not nil, has the same content as the body.
+	Parts *StoredParts
 }
 
 // MaySave tells why a file cannot be saved, before its content is taken in. The errors are ErrExists for a folder,
@@ -47,7 +52,7 @@ func (t *Tree) MaySave(ctx context.Context, s *Saving) (err error) {
 		more -= s.Was.Size
 		err = errors.Join(t.mayWrite(s.Path), t.isUnlocked(ctx, s.Path, false))
 	}
-	if err != nil || more <= object.InlineMax {
+	if err != nil || more <= object.InlineMax || s.Parts.areAt(t, s.Path) { // parts count already
 		return err
 	}
 	_, left, err := t.Room(ctx)
@@ -61,6 +66,9 @@ func (t *Tree) metaOf(s *Saving) object.Meta {
 	m := t.meta(s.Source)
 	if s.Was != nil {
 		m.Properties = s.Was.Properties
+	}
+	if created := cmp.Or(s.Created, cmp.Or(s.Was, &Info{}).Created); !created.IsZero() {
+		m.User[ctimeKey] = mtime(created)
 	}
 	if s.Checksum != "" {
 		m.User[checksumKey] = s.Checksum + checksumSuffix(&m, s.Size)
@@ -79,9 +87,14 @@ func (t *Tree) metaOf(s *Saving) object.Meta {
 
 // Save stores a file of a known size, as a whole or not at all, and gives its entity tag.
 func (t *Tree) Save(ctx context.Context, s *Saving, body io.Reader) (etag string, err error) {
-	p := parts{path: s.Path, meta: t.metaOf(s)}
-	defer p.abort(ctx, t)
-	if etag, err = p.finish(ctx, t, body, s.Size, s.Condition); err == nil && s.Was == nil {
+	if s.Parts.areAt(t, s.Path) {
+		etag, err = t.saveParts(ctx, s, body)
+	} else {
+		p := parts{path: s.Path, meta: t.metaOf(s)}
+		defer p.abort(ctx, t)
+		etag, err = p.finish(ctx, t, body, s.Size, s.Condition)
+	}
+	if err == nil && s.Was == nil {
 		t.noteSaved(ctx, s.Path)
 	}
 	return etag, err

@@ -124,7 +124,9 @@ func (t *Tree) planBatch(ctx context.Context, b Batch) (transfers []*Transfer, _
 	}
 	return transfers, together(ctx, len(transfers), func(ctx context.Context, i int) (err error) {
 		x := transfers[i]
-		x.Replace, err = b.Into.Stat(ctx, strings.TrimSuffix(x.To, "/"))
+		if x.To, err = b.Into.MatchSpelling(ctx, x.To); err == nil {
+			x.Replace, err = b.Into.Stat(ctx, strings.TrimSuffix(x.To, "/"))
+		}
 		return err
 	})
 }
@@ -310,7 +312,7 @@ func (t *Tree) RenameEntry(ctx context.Context, path, name string) (string, erro
 		return path, nil
 	}
 	to := folder + name
-	if found, err := t.Stat(ctx, to); found != nil || err != nil {
+	if found, err := t.statAnySpelling(ctx, to); found != nil && found.Path != path || err != nil {
 		return "", cmp.Or(err, ErrExists)
 	}
 	if IsFolder(path) {

@@ -34,7 +34,7 @@ func deriveID(parent FileID, name string) FileID {
 }
 
 // mountMask turns an id in the tree into a FileID, and back.
-func (x *SyncIndex) mountMask() FileID { return deriveID(0, x.tree.ID()) }
+func (t *Tree) mountMask() FileID { return deriveID(0, t.ID()) }
 
 // derivedID is the ID of a path in a flat bucket.
 func (x *SyncIndex) derivedID(path string) FileID {
@@ -56,15 +56,15 @@ func (x *SyncIndex) FileID(ctx context.Context, i *Info) (FileID, error) {
 	case !x.isTree(), !IsFolder(i.Path) && i.file == 0:
 		return x.derivedID(i.Path), nil
 	case i.Path == "":
-		return x.mountMask(), nil
+		return x.tree.mountMask(), nil
 	case !IsFolder(i.Path):
-		return FileID(i.file) ^ x.mountMask(), nil
+		return FileID(i.file) ^ x.tree.mountMask(), nil
 	}
 	n, err := x.folderNode(ctx, i)
 	if err != nil {
 		return 0, err
 	}
-	return FileID(n.ID) ^ x.mountMask(), nil
+	return FileID(n.ID) ^ x.tree.mountMask(), nil
 }
 
 // pathKey is an ID as one person sees it.
@@ -100,7 +100,7 @@ func (v *SyncView) FindID(ctx context.Context, wanted FileID) (*Tree, string, er
 		}
 		switch {
 		case x.isTree():
-			if path, err := x.findInTree(ctx, wanted); !errors.Is(err, ErrNotFound) {
+			if path, err := x.tree.pathOfID(ctx, wanted); !errors.Is(err, ErrNotFound) {
 				return x.tree, path, err
 			}
 		case x.derivedID(hint) == wanted:
@@ -117,9 +117,12 @@ func (v *SyncView) FindID(ctx context.Context, wanted FileID) (*Tree, string, er
 	return nil, "", ErrNotFound
 }
 
-func (x *SyncIndex) findInTree(ctx context.Context, wanted FileID) (path string, _ error) {
-	t := x.tree
-	found, err := t.store.Nodes(ctx, t.Bucket, object.NodeID(wanted^x.mountMask()))
+// pathOfID finds a current file or folder in a bucket with ids, or is ErrNotFound.
+func (t *Tree) pathOfID(ctx context.Context, wanted FileID) (path string, _ error) {
+	if wanted == t.mountMask() {
+		return "", nil
+	}
+	found, err := t.store.Nodes(ctx, t.Bucket, object.NodeID(wanted^t.mountMask()))
 	if err != nil {
 		return "", fmt.Errorf("find a file by its ID: %w", err)
 	}

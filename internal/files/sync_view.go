@@ -30,6 +30,7 @@ type SyncView struct {
 	mountNames  *mountTable       // set with mounts
 	displaced   map[string]string // see HomePath
 	fingerprint string            // "" until Fingerprint has found it
+	stars       map[FileID]*star  // nil: not read yet
 }
 
 // SyncMount is a top folder in a SyncView.

@@ -14,9 +14,6 @@ import (
 	"grange/internal/store/access"
 )
 
-// trashRule is the id of the lifecycle rule that empties the trash.
-const trashRule = "deleted files and earlier versions"
-
 // HasTrash tells whether what is deleted or replaced can be brought back. A bucket that an S3 client made has no trash
 // until somebody wants one: a backup program would take much more room with it.
 func (t *Tree) HasTrash(ctx context.Context) (bool, error) {
@@ -139,6 +136,20 @@ func (t *Tree) Versions(ctx context.Context, path string) (all []Entry, err erro
 		return nil
 	})
 	return all, err
+}
+
+// OpenBase opens the earlier version with an entity tag, for a merge, or is ErrNotFound. It needs no right to the
+// history: who may edit the file and knows the tag has read that content.
+func (t *Tree) OpenBase(ctx context.Context, path, etag string) (*store.Object, error) {
+	if err := cmp.Or(t.May(access.GetObject, path), t.May(access.PutObject, path)); err != nil {
+		return nil, err
+	}
+	owner := t.asManager()
+	versions, err := owner.Versions(ctx, path)
+	if i := slices.IndexFunc(versions, func(v Entry) bool { return v.etag == etag }); i >= 0 {
+		return owner.File(ctx, path, &versions[i].Version)
+	}
+	return nil, cmp.Or(err, ErrNotFound)
 }
 
 // Restore makes an earlier version the present one. That one becomes an earlier version, so nothing is lost.

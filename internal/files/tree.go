@@ -193,14 +193,14 @@ func (t *Tree) walk(ctx context.Context, path string, visit func([]Entry) error)
 // Search finds what is below a folder and has all the words in its path, whatever their case and accents. A page may be
 // empty though more follow.
 func (t *Tree) Search(ctx context.Context, folder, text, after string) (Page, error) {
-	words, found := strings.Fields(phrase.Fold(text)), Page{Next: after}
+	words, found := strings.Fields(phrase.FoldForSearch(text)), Page{Next: after}
 	for range scanMax / listMax {
 		page, err := t.list(ctx, store.ListOptions{Prefix: folder, After: found.Next, Max: listMax, Meta: true})
 		if err != nil {
 			return Page{}, err
 		}
 		for _, e := range page.Entries {
-			path := phrase.Fold(e.Path[len(folder):])
+			path := phrase.FoldForSearch(e.Path[len(folder):])
 			if slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(path, w) }) {
 				continue
 			}

@@ -29,6 +29,8 @@ const (
 	partSizeMin = 8 << 20
 	// mtimeKey is the user metadata that says when a file was changed where it came from, in seconds, as rclone has it.
 	mtimeKey = "mtime"
+	// ctimeKey is the same for its creation.
+	ctimeKey = "ctime"
 	// sizeKey is that which says how long the file of an upload in parts is.
 	sizeKey = "upload-size"
 )
@@ -55,11 +57,25 @@ func mtime(t time.Time) string { return strconv.FormatFloat(float64(t.UnixMilli(
 
 // Changed is when a version was changed where it came from, or else when it came.
 func Changed(v *object.Version) time.Time {
-	seconds, err := strconv.ParseFloat(v.Meta.User[mtimeKey], 64)
+	return cmp.Or(parseSeconds(v.Meta.User[mtimeKey]), v.Modified)
+}
+
+// parseSeconds reads what mtime writes; zero: it is something else.
+func parseSeconds(text string) time.Time {
+	seconds, err := strconv.ParseFloat(text, 64)
 	if err != nil || math.IsNaN(seconds) || math.Abs(seconds) > 1e10 { // S3 clients write what they like
-		return v.Modified
+		return time.Time{}
 	}
 	return time.UnixMilli(int64(math.Round(seconds * 1000)))
+}
+
+// MediaTypeOf is the stored media type of a file, unless that says nothing: S3 clients often send none, and an earlier
+// release may not have known the ending.
+func MediaTypeOf(path string, m *object.Meta) string {
+	if stored := m.Headers["content-type"]; stored != "" && !strings.HasSuffix(stored, "/octet-stream") {
+		return stored
+	}
+	return website.TypeOf(path)
 }
 
 // mayWrite tells why nothing new can come to a path.
@@ -74,7 +90,10 @@ func (t *Tree) mayWrite(path string) error {
 
 // Put stores a file, or with the path of a folder and no bytes makes that. What was there becomes an earlier version,
 // where the bucket keeps such. The errors are ErrPath, ErrDenied, ErrLinkFull, and those of store.PutObject.
-func (t *Tree) Put(ctx context.Context, s Source, body io.Reader) error {
+func (t *Tree) Put(ctx context.Context, s Source, body io.Reader) (err error) {
+	if s.Path, err = t.MatchSpelling(ctx, s.Path); err != nil {
+		return err
+	}
 	if IsFolder(s.Path) && s.Size != 0 {
 		return ErrPath
 	}
@@ -91,7 +110,7 @@ func (t *Tree) Put(ctx context.Context, s Source, body io.Reader) error {
 	if t.top.Kind != OwnFolder && s.Size != 0 { // the access may be taken away while the body comes
 		o.Verify = func(*checksum.Hasher) (checksum.Value, error) { return checksum.Value{}, t.Recheck(ctx) }
 	}
-	_, err := t.store.PutObject(ctx, t.Bucket, o)
+	_, err = t.store.PutObject(ctx, t.Bucket, o)
 	return err
 }
 
@@ -139,7 +158,7 @@ func (t *Tree) Has(ctx context.Context, sources []Source) ([]bool, error) {
 		if t.mayWrite(s.Path) != nil {
 			return nil // Put says why
 		}
-		o, err := t.store.Head(ctx, t.Bucket, t.root+s.Path, nil)
+		o, err := t.headAnySpelling(ctx, s.Path)
 		if o != nil {
 			defer o.Close()
 		}
@@ -160,6 +179,9 @@ type Upload struct {
 
 // Begin begins an upload in parts, or finds the one of the same file that was interrupted.
 func (t *Tree) Begin(ctx context.Context, s Source) (u Upload, err error) {
+	if s.Path, err = t.MatchSpelling(ctx, s.Path); err != nil {
+		return u, err
+	}
 	if IsFolder(s.Path) {
 		return u, ErrPath
 	}
@@ -216,7 +238,8 @@ func (t *Tree) PutPart(ctx context.Context, path string, u id.Upload, number int
 	if number < 1 || number > object.PartNumberMax {
 		return store.ErrInvalidPart
 	}
-	if err := t.mayWrite(path); err != nil {
+	path, err := t.MatchSpelling(ctx, path)
+	if err := cmp.Or(err, t.mayWrite(path)); err != nil {
 		return err
 	}
 	return t.counted(ctx, size, body, func(body io.Reader) error {
@@ -228,7 +251,10 @@ func (t *Tree) PutPart(ctx context.Context, path string, u id.Upload, number int
 }
 
 // Complete makes the file of an upload whose parts have all come, else it is store.ErrSizeMismatch. It may be repeated.
-func (t *Tree) Complete(ctx context.Context, s Source, u id.Upload) error {
+func (t *Tree) Complete(ctx context.Context, s Source, u id.Upload) (err error) {
+	if s.Path, err = t.MatchSpelling(ctx, s.Path); err != nil {
+		return err
+	}
 	if err := t.mayWrite(s.Path); err != nil {
 		return err
 	}

@@ -3,8 +3,11 @@ package files
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"slices"
+	"strings"
 
+	"grange/internal/cluster/index/object"
 	"grange/internal/store"
 	"grange/internal/store/access"
 )
@@ -32,4 +35,47 @@ func (t *Tree) WalkFiles(
 		query.After = page.Next
 	}
 	return false, nil
+}
+
+// WalkInfos visits the files and folders at any depth below a folder, in the order of their paths. It looks at up to
+// limit objects, and returns how many that were.
+func (t *Tree) WalkInfos(ctx context.Context, folder string, limit int, visit func(*Info) error) (seen int, _ error) {
+	previous := folder
+	for o := (store.ListOptions{Prefix: t.Key(folder), Max: listMax, Meta: true}); seen < limit; {
+		page, err := t.store.List(ctx, t.Bucket, o)
+		for n := 0; err == nil && n < len(page.Entries); n++ {
+			i := t.info(&page.Entries[n])
+			err = t.visitWithFolders(previous, i, visit)
+			previous = i.Path
+		}
+		if seen += len(page.Entries); err != nil || !page.Truncated {
+			return seen, err
+		}
+		o.After = page.Next
+	}
+	return seen, nil
+}
+
+// visitWithFolders visits an object, after those of its folders that have no object and are not above the one before.
+func (t *Tree) visitWithFolders(previous string, i *Info, visit func(*Info) error) error {
+	if i.Path == previous || !fs.ValidPath(strings.TrimSuffix(i.Path, "/")) {
+		return nil
+	}
+	for end := 1; end <= len(i.Path); end++ {
+		path := i.Path[:end]
+		if end < len(i.Path) && (!IsFolder(path) || strings.HasPrefix(previous, path)) {
+			continue
+		}
+		if parent, _ := Split(path); t.May(access.ListBucket, parent) != nil {
+			continue
+		}
+		found := i
+		if path != i.Path {
+			found = t.info(&object.ListEntry{Key: t.Key(path)})
+		}
+		if err := visit(found); err != nil {
+			return err
+		}
+	}
+	return nil
 }

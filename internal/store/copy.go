@@ -56,7 +56,7 @@ func (s *Store) CopyObject(ctx context.Context, b *catalog.Bucket, o CopyOptions
 	limits, done := s.reserveQuota(ctx, b, v.Size)
 	defer done()
 	if o.Moves {
-		limits = engine.Limits{Bytes: max(limits.Bytes, 2*limits.Bytes), Objects: max(limits.Objects, 2*limits.Objects)}
+		limits.Bytes, limits.Objects = max(limits.Bytes, 2*limits.Bytes), max(limits.Objects, 2*limits.Objects)
 	}
 	made, err := s.commitPut(ctx, b, &object.Put{
 		Version:   v,

@@ -39,6 +39,23 @@ func (s *Store) Head(ctx context.Context, b *catalog.Bucket, key string, version
 	return s.headIn(ctx, v, b, key, version)
 }
 
+// HeadPart opens a part of an upload in progress, as Head does a version.
+func (s *Store) HeadPart(
+	ctx context.Context, b *catalog.Bucket, up *object.Upload, part *object.Part,
+) (*Object, error) {
+	v, err := s.replicas.Read(ctx, b.Group(up.Key))
+	if err != nil {
+		return nil, err
+	}
+	payload := &object.Payload{Parts: []object.PartRef{{Number: part.Number, Seq: part.Seq, Size: part.Size}}}
+	return &Object{
+		Version: object.Version{
+			Bucket: b.ID, Key: up.Key, Size: part.Size, ETag: part.ETag, Parts: 1, Upload: up.ID, Meta: up.Meta,
+		},
+		content: &content{store: s, view: v, payload: payload},
+	}, nil
+}
+
 // headIn is Head in an open view, which it takes over.
 func (s *Store) headIn(
 	ctx context.Context, v replica.View, b *catalog.Bucket, key string, version *id.Version,

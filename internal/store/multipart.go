@@ -270,7 +270,7 @@ func (s *Store) planComplete(
 		return nil, err
 	}
 	minPartSize := int64(PartSizeMin)
-	if o.Imported != nil {
+	if o.Imported != nil || o.Meta != nil {
 		minPartSize = 0
 	}
 	parts, err := matchParts(o.Parts, o.Stored.Parts, minPartSize)
@@ -286,6 +286,10 @@ func (s *Store) planComplete(
 		Upload:   o.Upload,
 		Meta:     up.Meta,
 	}
+	if o.Meta != nil {
+		version.Meta = *o.Meta
+		version.Meta.Envelope = up.Meta.Envelope
+	}
 	o.Imported.apply(&version)
 	last := parts[len(parts)-1]
 	version.Size = last.Offset + last.Size
@@ -298,13 +302,17 @@ func (s *Store) planComplete(
 	if version.Checksum, err = multipartChecksum(up, parts, o.Checksum); err != nil {
 		return nil, err
 	}
+	limits, done := s.reserveQuota(ctx, b, 0) // the parts count already
+	done()
 	return &object.CompleteUpload{
 		Upload:    o.Upload,
 		Version:   version,
 		Parts:     parts,
 		Random:    random8(),
 		Condition: o.Condition,
-		Limits:    engine.Limits{Bytes: s.Room(ctx, b), Objects: b.Limits.Objects}, // the parts count already
+		Limits:    limits,
+
+		ReplaceMeta: o.Meta != nil,
 	}, nil
 }
 

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"sync"
@@ -38,13 +39,14 @@ type counted struct {
 	bytes map[id.Bucket]int64
 	// admitted are the writes that the count may not include, and inFlight those of them that have not ended.
 	admitted, inFlight map[id.Bucket]int64
+	history            accountHistory // which is not in bytes
 }
 
 // reserveQuota gives the limits for a write that adds at most size bytes to a bucket: the bucket's own, and what is
 // left of its account's. Writes to the account's other buckets reckon with it from now on. The caller calls done when
 // the write has been committed or has failed.
 func (s *Store) reserveQuota(ctx context.Context, b *catalog.Bucket, size int64) (l engine.Limits, done func()) {
-	l = engine.Limits(b.Limits)
+	l = engine.Limits{Bytes: b.Limits.Bytes, Objects: b.Limits.Objects}
 	if b.AccountBytesMax == 0 {
 		return l, func() {}
 	}
@@ -55,7 +57,13 @@ func (s *Store) reserveQuota(ctx context.Context, b *catalog.Bucket, size int64)
 	if s.now().Sub(c.at) > usageLasts || uncounted > free/uncountedShare {
 		s.recount(ctx, b.Account, c)
 	}
-	others := sum(c.bytes) - c.bytes[b.ID] + sum(c.admitted) - c.admitted[b.ID]
+	allowance := max(b.AccountBytesMax, sum(c.bytes)) // a lowered quota must not delete the history of what is there
+	if size > 0 {
+		s.limitHistory(ctx, b.Account, c, allowance)
+	}
+	var excess int64
+	l.FreeHistory, excess = c.history.share(b.ID, allowance)
+	others := sum(c.bytes) - c.bytes[b.ID] + sum(c.admitted) - c.admitted[b.ID] + excess
 	room := max(1, b.AccountBytesMax-others) // 0 would be no limit
 	if l.Bytes == 0 || room < l.Bytes {
 		l.Bytes = room
@@ -97,41 +105,60 @@ func (s *Store) countedOf(a id.Account) *counted {
 
 // recount renews the counts. Where that fails the last ones hold: a bucket that is away must not stop the others.
 func (s *Store) recount(ctx context.Context, a id.Account, c *counted) {
-	bytes, err := (&Store{parts: s.parts, replicas: s.replicas.Apart()}).countAccount(ctx, a)
+	bytes, history, err := s.apart().countAccount(ctx, a)
 	if err != nil {
 		s.log.LogAttrs(ctx, slog.LevelWarn, "the use of an account cannot be counted: its quota holds by older figures",
 			slog.String("account", a.String()), slog.Any("error", err))
 		return
 	}
 	c.at, c.bytes, c.admitted = s.now(), bytes, maps.Clone(c.inFlight)
+	c.history.bytes = history
+	c.history.left = min(c.history.left, sum(history))
 }
 
-// countAccount asks the groups what the buckets of an account hold.
-func (s *Store) countAccount(ctx context.Context, a id.Account) (map[id.Bucket]int64, error) {
+// apart is the store outside of the present request.
+func (s *Store) apart() *Store { return &Store{parts: s.parts, replicas: s.replicas.Apart()} }
+
+// countAccount asks the groups what the buckets of an account hold. history has an entry for each bucket whose history
+// has the allowance, and bytes has the rest.
+func (s *Store) countAccount(ctx context.Context, a id.Account) (bytes, history map[id.Bucket]int64, _ error) {
 	v, err := s.replicas.ReadCatalog(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var mu sync.Mutex
-	bytes := make(map[id.Bucket]int64)
+	bytes, history = map[id.Bucket]int64{}, map[id.Bucket]int64{}
+	count := func(ctx context.Context, b *catalog.Bucket) error {
+		state, err := s.State(ctx, b)
+		if err == nil && state.Tree.Stage == engine.Tree {
+			b, err = v.Bucket(b.ID) // with its documents
+		}
+		if errors.Is(err, ErrNoBucket) { // it is being deleted
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		bytes[b.ID] = Summary{Bucket: b, Stats: state.BucketStats}.Charged()
+		if state.Tree.Stage == engine.Tree && hasHistoryAllowance(b) {
+			history[b.ID] = state.HistoryBytes
+		}
+		return nil
+	}
 	together, ctx := errgroup.WithContext(ctx)
 	together.SetLimit(bucketsAtATime)
 	for page := (catalog.Page{}); ; {
 		buckets, next, err := v.AccountBuckets(a, page)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		for i := range buckets {
-			together.Go(func() error {
-				stats, err := s.Stats(ctx, &buckets[i])
-				mu.Lock()
-				defer mu.Unlock()
-				bytes[buckets[i].ID] = stats.Bytes + stats.UploadBytes + stats.ItemBytes
-				return err
-			})
+			together.Go(func() error { return count(ctx, &buckets[i]) })
 		}
 		if page.After = next; next == "" {
-			return bytes, together.Wait()
+			return bytes, history, together.Wait()
 		}
 	}
 }

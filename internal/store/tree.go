@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index"
@@ -91,17 +92,34 @@ func (s *Store) Trash(ctx context.Context, b *catalog.Bucket, after uint64, limi
 	return s.askTree(ctx, b, object.TrashQuery{Bucket: b.ID, After: after, Max: limit})
 }
 
-// askTree is ErrBucketState if the bucket is no tree.
+// Journal lists up to limit changes of a tree, the latest first, behind the one with the number after; 0: from the
+// first. The journal has all changes after start.
+func (s *Store) Journal(
+	ctx context.Context, b *catalog.Bucket, after uint64, limit int,
+) (_ []object.JournalEntry, start time.Time, _ error) {
+	a, err := s.answerOfTree(ctx, b, object.JournalQuery{Bucket: b.ID, After: after, Max: limit})
+	if err != nil {
+		return nil, start, err
+	}
+	return a.Journal, engine.FromMillis(a.Bucket.Tree.JournalStart), nil
+}
+
 func (s *Store) askTree(ctx context.Context, b *catalog.Bucket, q index.Query) ([]object.Node, error) {
+	a, err := s.answerOfTree(ctx, b, q)
+	return a.Nodes, err
+}
+
+// answerOfTree is ErrBucketState if the bucket is no tree.
+func (s *Store) answerOfTree(ctx context.Context, b *catalog.Bucket, q index.Query) (a index.Answer, err error) {
 	switch err := s.catalog.Allow(ctx, format.Six); {
 	case errors.Is(err, format.ErrNotYet): // an older program would not understand the question
-		return nil, ErrBucketState
+		return a, ErrBucketState
 	case err != nil:
-		return nil, err
+		return a, err
 	}
-	a, err := s.list(ctx, b, q)
+	a, err = s.list(ctx, b, q)
 	if err == nil && (a.Bucket == nil || a.Bucket.Tree.Stage != engine.Tree) {
 		err = ErrBucketState
 	}
-	return a.Nodes, err
+	return a, err
 }

@@ -211,6 +211,9 @@ type CompleteOptions struct {
 	Account id.Account
 	// Imported is set by migrations only. Parts may then be smaller than PartSizeMin, as Garage allows.
 	Imported *ImportedAs
+	// Meta replaces what was said when the upload began, for sync apps, which describe a file last. Their parts may have
+	// any size. It needs format.Six.
+	Meta *object.Meta
 }
 
 // ListOptions describe a listing of current objects; see index.ListQuery for the rules.

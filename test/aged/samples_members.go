@@ -106,6 +106,12 @@ func readOIDCKeys(a *Association) string {
 
 const fileIDQuery = `<propfind xmlns="DAV:"><prop><fileid xmlns="http://owncloud.org/ns"/></prop></propfind>`
 
+const (
+	starProperty = `<prop><favorite xmlns="http://owncloud.org/ns">1</favorite></prop>`
+	starPatch    = `<propertyupdate xmlns="DAV:"><set>` + starProperty + `</set></propertyupdate>`
+	starQuery    = `<propfind xmlns="DAV:">` + starProperty + `</propfind>`
+)
+
 var fileSamples = []kindSample{
 	{
 		"file-version", inTurn(dav("MKCOL", "/files/papers", ""), dav(http.MethodPut, "/files/papers/sample-trash", "x"),
@@ -133,6 +139,10 @@ var fileSamples = []kindSample{
 		"sync-state",
 		inTurn(dav(http.MethodPut, syncRoot+"a", "x"), dav("MOVE", syncRoot+"a", "", "Destination", syncRoot+"moved")),
 		matching(`fileid[^>]*>(\d+)`, dav("PROPFIND", syncRoot+"moved", fileIDQuery)), "",
+	},
+	{
+		"file-star", inTurn(dav(http.MethodPut, syncRoot+"starred", "x"), dav("PROPPATCH", syncRoot+"starred", starPatch)),
+		dav("PROPFIND", syncRoot+"starred", starQuery), "favorite>1<",
 	},
 	{
 		"upload-chunk", inTurn(dav("MKCOL", "/remote.php/dav/uploads/keeper/sample", ""),

@@ -131,7 +131,9 @@ func DecodeResult(raw []byte) (Result, error) {
 }
 
 func resultFromPB(p *indexpb.Result) (r Result, err error) {
-	r = Result{Code: engine.Code(p.GetCode()), Epoch: block.Epoch(p.GetEpoch()), Body: p.GetBody(), Converted: p.GetConverted()}
+	r = Result{
+		Code: engine.Code(p.GetCode()), Epoch: block.Epoch(p.GetEpoch()), Body: p.GetBody(), Converted: p.GetConverted(),
+	}
 	if r.Version, r.Part, err = object.ResultFromPB(p); err != nil {
 		return Result{}, err
 	}

@@ -399,6 +399,7 @@ func compareReads(t *testing.T, s *source, tw *twin) {
 	for _, b := range slices.Sorted(maps.Keys(tw.buckets)) {
 		bucket := tw.buckets[b]
 		stats, err := s.view.Stats(b)
+		stats.HistoryBytes = 0 // which only a tree has; checkTrees counts it
 		if err != nil || stats != bucket.stats() {
 			t.Errorf("stats of %s: got %+v, %v, want %+v", b, stats, err, bucket.stats())
 		}

@@ -88,6 +88,13 @@ func checkTrees(t testing.TB, r kv.Reader, stats map[id.Bucket]*engine.BucketSta
 		}
 		trash[node] = ^numberOf(row).Number
 	}
+	for _, row := range tableRows(t, r, 'b') {
+		var m indexpb.Bucket
+		row.Into(t, &m)
+		if b := id.Bucket(binary.BigEndian.Uint64(row.Tail)); engine.BucketFromPB(&m).Tree.Stage == engine.Tree {
+			statsOf(stats, b).HistoryBytes = statsOf(stats, b).Bytes - c.stored[numberedRow{b, 0}].GetBytes()
+		}
+	}
 	wantTrash := c.checkFolders()
 	maps.Copy(wantTrash, c.checkNodes(r))
 	if diff := cmp.Diff(wantTrash, trash); diff != "" {

@@ -140,7 +140,7 @@ func showBooks(c *request, l *ledger) error {
 			break
 		}
 		text := fmt.Sprintln(e.Number, e.Day, e.Text, e.Who, e.Amount, l.Name(e.Debit), l.Name(e.Credit))
-		if strings.Contains(phrase.Fold(text), phrase.Fold(d.Find)) {
+		if strings.Contains(phrase.FoldForSearch(text), phrase.FoldForSearch(d.Find)) {
 			d.Entries = append(d.Entries, e)
 		}
 	}

@@ -57,7 +57,8 @@ func showRegisterAfter(c *request, a *affairs, imported *association.RegisterImp
 		} else if slices.ContainsFunc(association.Statuses, owes) {
 			p.Waiting = append(p.Waiting, one)
 		}
-		if strings.Contains(phrase.Fold(one.Name+"\n"+one.Email+"\n"+one.ID), phrase.Fold(strings.TrimSpace(p.Query))) {
+		searched := phrase.FoldForSearch(one.Name + "\n" + one.Email + "\n" + one.ID)
+		if strings.Contains(searched, phrase.FoldForSearch(strings.TrimSpace(p.Query))) {
 			p.Found = append(p.Found, one)
 		}
 	}

@@ -26,7 +26,7 @@ type peoplePage struct {
 
 func showPeople(c *request) error {
 	p := peoplePage{Search: strings.TrimSpace(c.HTTP.URL.Query().Get("q"))}
-	wanted := phrase.Fold(p.Search)
+	wanted := phrase.FoldForSearch(p.Search)
 	d, err := c.People.Directory(c.Ctx)
 	if err != nil {
 		return err
@@ -36,7 +36,7 @@ func showPeople(c *request) error {
 		if listed := d.PersonByID(one.ID); listed != nil && strings.Contains(wanted, "@") {
 			searched += "\n" + listed.Address
 		}
-		if strings.Contains(phrase.Fold(searched), wanted) {
+		if strings.Contains(phrase.FoldForSearch(searched), wanted) {
 			p.Found = append(p.Found, one)
 		}
 		return nil

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"bytes"
 	"errors"
 	"fmt"
@@ -22,6 +23,8 @@ const (
 	// maxEditorFormBytes has room for a text that is well past textfile.MaxBytes, so that it is refused with the cause
 	// and shown again.
 	maxEditorFormBytes = 8 * textfile.MaxBytes
+	// mergeBytesPerLine is the memory that a line takes while texts are merged.
+	mergeBytesPerLine = 64
 	// renderParam asks the content origin for a text as it reads: Markdown rendered, anything else in UTF-8.
 	renderParam = "render"
 )
@@ -102,43 +105,80 @@ func showEditor(c *request, at *spaces.Location) error {
 }
 
 // saveText writes the text if the file is still the version that it is based on: "etag", or after a conflict the
-// version that she has chosen to replace.
+// version that she has chosen to replace. Edits of others to other lines are merged.
 func saveText(c *request, at *spaces.Location) error {
 	if !c.HTTP.PostForm.Has("text") {
 		return shell.ErrForm
 	}
-	etag, err := c.writeText(at)
+	text, etag, err := c.writeText(at)
 	if errors.Is(err, errEditConflict) && c.WantsJSON() {
 		return c.SendJSON(map[string]bool{"conflict": true}, nil)
 	}
 	if err != nil {
 		return keepingText(err)
 	}
-	if c.WantsJSON() {
-		return c.SendJSON(map[string]string{"etag": etag}, nil)
+	answer, message := map[string]string{"etag": etag}, c.Language.Say("done.saved")
+	if text != textfile.Normalize(c.Field("text")) {
+		message = c.Language.Say("editor.merged")
+		answer["merged"], answer["message"] = text, message
 	}
-	return c.RedirectWithToast(at.URL("", at.Path), shell.Toast{Text: c.Language.Say("done.saved")})
+	if c.WantsJSON() {
+		return c.SendJSON(answer, nil)
+	}
+	return c.RedirectWithToast(at.URL("", at.Path), shell.Toast{Text: message})
 }
 
-func (c *request) writeText(at *spaces.Location) (etag string, _ error) {
-	document, etag, err := c.openText(at)
-	basis := c.Field("etag")
-	if c.Field("replace") != "" {
-		basis = c.Field("replace")
+// mergeText combines her text with what was saved since she opened the version "etag", or is errEditConflict.
+func (c *request) mergeText(at *spaces.Location, ours, theirs string) (string, error) {
+	var base *textfile.Document
+	o, err := at.Tree.OpenBase(c.Ctx, at.Path, c.Field("etag"))
+	if err == nil {
+		defer o.Close()
+		base, err = c.readText(o)
 	}
-	switch {
-	case err == nil && document.Text == textfile.Normalize(c.Field("text")) && c.Field("utf8") == "":
-		return etag, nil // unchanged, or sent twice
-	case errors.Is(err, files.ErrNotFound), etag != "" && etag != basis:
+	if errors.Is(err, files.ErrNotFound) || errors.Is(err, files.ErrDenied) || errors.Is(err, textfile.ErrNotText) ||
+		errors.Is(err, textfile.ErrTooLarge) || len(ours) > 3*textfile.MaxBytes {
 		return "", errEditConflict
-	case err != nil:
+	}
+	if err != nil {
 		return "", err
 	}
+	if err := c.Budget.Take(mergeBytesPerLine * strings.Count(base.Text+ours+theirs, "\n")); err != nil {
+		return "", err
+	}
+	merged, ok := textfile.Merge(base.Text, ours, theirs)
+	if !ok {
+		return "", errEditConflict
+	}
+	return merged, nil
+}
+
+// writeText returns the text that the file has now.
+func (c *request) writeText(at *spaces.Location) (text, etag string, _ error) {
+	document, etag, err := c.openText(at)
+	text = textfile.Normalize(c.Field("text"))
+	hasChanged := etag != "" && etag != cmp.Or(c.Field("replace"), c.Field("etag"))
+	switch {
+	case err == nil && document.Text == text && c.Field("utf8") == "":
+	case errors.Is(err, files.ErrNotFound), hasChanged && (err != nil || c.Field("replace") != ""):
+		err = errEditConflict
+	case hasChanged:
+		text, err = c.mergeText(at, text, document.Text)
+	}
+	if err != nil || document.Text == text && c.Field("utf8") == "" { // unchanged, or sent twice
+		return text, etag, err
+	}
+	etag, err = c.storeText(at, document, text, etag)
+	return text, etag, err
+}
+
+// storeText writes a text in the form of a document, if the file still has the entity tag.
+func (c *request) storeText(at *spaces.Location, document *textfile.Document, text, etag string) (string, error) {
 	if c.Field("utf8") != "" && document.Encoding == textfile.Windows1252 {
 		document.Encoding = textfile.UTF8
 		document.BOM = true // without which Excel reads a CSV file as Windows-1252
 	}
-	data, err := document.Encode(c.Field("text"))
+	data, err := document.Encode(text)
 	if err != nil {
 		return "", err
 	}

@@ -25,6 +25,8 @@ type filePage struct {
 	// Editable says that the text editor may open the file, and InOffice that the office server may.
 	Editable, InOffice bool
 	Dialog             string // as in folderPage
+	// CanUndo says that she has replaced the file herself, in a share whose history she may not see.
+	CanUndo bool
 }
 
 // Action is the URL of a form about the file.
@@ -55,6 +57,13 @@ func showFile(c *request, at *spaces.Location, rights entryRights) error {
 		if p.Versions, err = at.Tree.Versions(c.Ctx, at.Path); err != nil {
 			return err
 		}
+	}
+	if !rights.Restores {
+		replaced, err := at.Tree.OwnOverwrite(c.Ctx, o, at.Path)
+		if err != nil {
+			return err
+		}
+		p.CanUndo = replaced != nil
 	}
 	listing, err := at.Tree.ListSorted(c.Ctx, at.FolderOf(at.Path), "", c.sortOrder())
 	switch {

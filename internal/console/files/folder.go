@@ -24,6 +24,7 @@ type entryRights struct {
 	Manages  bool
 	HasTrash bool // the bucket keeps what is deleted
 	Restores bool // and the requester may see that
+	Starred  bool
 }
 
 func (c *request) rightsAt(at *spaces.Location) (r entryRights, err error) {
@@ -86,6 +87,9 @@ func showPath(c *request, at *spaces.Location) error {
 	}
 	rights, err := c.rightsAt(at)
 	if err != nil {
+		return err
+	}
+	if rights.Starred, err = at.Tree.IsStarred(c.Ctx, at.Path); err != nil {
 		return err
 	}
 	if !at.IsFolder() {

@@ -12,6 +12,12 @@ var folderRoutes = shell.OwnData([]*route{
 	shell.Form("/files/{bucket}", "check", hasAccount, owned(checkUploads)),
 	shell.Form("/s/{code}", "download", "", visited(downloadSelection)).WithFormLimit(maxSelectionBytes).ForAll(),
 
+	shell.Form("/files/{bucket}", "star", hasAccount, owned(setStar)),
+	shell.Form("/files/{bucket}", "undo-overwrite", hasAccount, owned(undoOverwrite)),
+	shell.Page("/files/{bucket}/activity", hasAccount, owned(showActivity)),
+	shell.Form("/files/{bucket}/activity", "preview", hasAccount, owned(previewRewind)),
+	shell.Form("/files/{bucket}/activity", "rewind", hasAccount, owned(rewind)),
+
 	shell.Page(folderPickerPath, hasAccount, showFolderPicker),
 	shell.Form(folderPickerPath, "", hasAccount, showFolderPicker).WithFormLimit(maxSelectionBytes),
 	shell.Form(folderPickerPath, "folder", hasAccount, makeFolderInPicker).WithFormLimit(maxSelectionBytes),

@@ -3,6 +3,7 @@ package files
 // This file has the pages about top-level folders: the start page, the sidebar, and a folder's settings.
 
 import (
+	"cmp"
 	"errors"
 	"html/template"
 	"slices"
@@ -16,6 +17,11 @@ import (
 
 // maxSharesOnStartPage is how many of the newest shares the start page shows.
 const maxSharesOnStartPage = 8
+
+const (
+	maxStarsOnStartPage = 48
+	maxRecentFiles      = 8
+)
 
 // folderGroups are a person's top-level folders by kind, without websites.
 type folderGroups struct {
@@ -77,8 +83,9 @@ func (a *App) folderFunctions(*shell.Language) template.FuncMap {
 type startPage struct {
 	*folderGroups
 	// Owners are those for whom she can make a folder, with their usage. She comes first.
-	Owners       []files.Owner
-	NewestShares []files.TopFolder
+	Owners          []files.Owner
+	NewestShares    []files.TopFolder
+	Starred, Recent []files.Shortcut
 }
 
 func showStart(c *request) error {
@@ -90,7 +97,29 @@ func showStart(c *request) error {
 	if err != nil {
 		return err
 	}
-	return c.Show("files", startPage{groups, owners, groups.Shared[:min(len(groups.Shared), maxSharesOnStartPage)]})
+	p := startPage{
+		folderGroups: groups, Owners: owners, NewestShares: groups.Shared[:min(len(groups.Shared), maxSharesOnStartPage)],
+	}
+	all, how := c.app.Spaces.Files, c.app.Spaces.FilesRequest(c.Request)
+	if p.Starred, err = all.Starred(c.Ctx, c.Person(), maxStarsOnStartPage, how); err != nil {
+		return err
+	}
+	folders := slices.Concat(groups.Own, groups.OfGroups, groups.Shared)
+	if p.Recent, err = all.Recent(c.Ctx, c.Person(), folders, maxRecentFiles, how); err != nil {
+		return err
+	}
+	return c.Show("files", p)
+}
+
+// shortcutTile is a starred or recent file as the start page shows it.
+type shortcutTile struct{ Name, Folder, URL, Icon string }
+
+// Tile describes a shortcut.
+func (startPage) Tile(s files.Shortcut) shortcutTile {
+	_, name := files.Split(s.Path)
+	_, icon := fileKind(s.Path)
+	address := (&spaces.Location{Base: "/files/" + s.Folder.ID}).URL("", s.Path)
+	return shortcutTile{Name: cmp.Or(name, s.Folder.Name), Folder: s.Folder.Name, URL: address, Icon: icon}
 }
 
 // openHome leads to "My files", and makes it if need be.

@@ -43,14 +43,14 @@ func (c *request) renderSubscribers(page *subscribersPage) error {
 		return err
 	}
 	page.Query = strings.TrimSpace(c.Param("q"))
-	wanted := phrase.Fold(page.Query)
+	wanted := phrase.FoldForSearch(page.Query)
 	var found []*lists.Subscriber
 	for _, s := range all {
 		if s.Status != lists.Awaiting {
 			page.Total++
 		}
 		switch {
-		case !strings.Contains(phrase.Fold(s.Name+" "+s.Address), wanted):
+		case !strings.Contains(phrase.FoldForSearch(s.Name+" "+s.Address), wanted):
 		case s.Status != lists.Awaiting:
 			found = append(found, s)
 		case len(page.Awaiting) < pageRows:

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"strconv"
+	"time"
 
 	"grange/internal/identity/people"
 	"grange/internal/lib/admission"
@@ -71,20 +73,36 @@ func (q *Request) ErrorOf(ctx context.Context, err error) *Error {
 	return Refuse(http.StatusServiceUnavailable, "This cannot be done right now. Please try again.")
 }
 
-// sendError answers with an error.
-func (q *Request) sendError(e *Error) {
-	for _, name := range []string{"Content-Length", "Content-Disposition"} {
-		q.W.Header().Del(name)
-	}
-	explanation := D("responsedescription")
-	switch {
-	case q.nextcloud:
-		explanation = E(nsSabre, "message") // which the apps show
-	case e.Condition == nil:
-		http.Error(q.W, e.Message, e.Status)
+// drainTime is how long the body of a refused request is still taken.
+const drainTime = 10 * time.Minute
+
+// refuse answers with an error, and then takes the rest of a member's body. Many clients read the answer only when they
+// have sent all, and would report a broken connection instead of its cause.
+func (q *Request) refuse(e *Error, body io.Reader) {
+	control := http.NewResponseController(q.W)
+	drains := q.Person != nil && q.ProtoMajor == 1 && q.ContentLength != 0 && !q.incoming.Failed &&
+		control.EnableFullDuplex() == nil
+	q.sendError(e)
+	if !drains || control.Flush() != nil {
 		return
 	}
-	q.W.Header().Set("Content-Type", xmlType)
-	q.W.WriteHeader(e.Status)
-	_, _ = q.W.Write(q.document(D("error", e.Condition, explanation.WithText(e.Message)))) // the client may have left
+	for end := time.Now().Add(drainTime); time.Now().Before(end); {
+		if _, err := io.CopyN(io.Discard, body, 1<<20); err != nil {
+			return
+		}
+	}
+}
+
+// sendError answers with an error.
+func (q *Request) sendError(e *Error) {
+	q.W.Header().Del("Content-Disposition")
+	explanation := D("responsedescription")
+	if q.nextcloud {
+		explanation = E(nsSabre, "message") // which the apps show
+	}
+	mediaType, body := xmlType, q.document(D("error", e.Condition, explanation.WithText(e.Message)))
+	if !q.nextcloud && e.Condition == nil {
+		mediaType, body = "text/plain; charset=utf-8", []byte(e.Message+"\n")
+	}
+	_ = q.Send(e.Status, mediaType, body) // the client may have left
 }

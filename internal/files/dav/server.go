@@ -11,6 +11,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -65,6 +66,8 @@ type Mount struct {
 	Name string
 	// Prefix is such as "/files/". The path without the last slash belongs to it, too.
 	Prefix string
+	// OnlyMethod, if set, has the mount serve one method at the prefix itself. Another mount there serves the others.
+	OnlyMethod string
 	// Public mounts sign nobody in. The others take a person's password, or an app password for people.ForFiles.
 	Public bool
 	// Nextcloud mounts are for that program's apps. Their XML has the prefixes and errors that these expect. They never
@@ -120,12 +123,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Content-Security-Policy", "sandbox; default-src 'none'")
 
-	var mount Mount
-	for _, m := range s.o.Mounts {
-		if len(m.Prefix) > len(mount.Prefix) && strings.HasPrefix(r.URL.Path+"/", m.Prefix) {
-			mount = m
-		}
-	}
+	mount, body := s.mountOf(r), q.Body
 	q.nextcloud = mount.Nextcloud
 	switch {
 	case mount.Nextcloud:
@@ -139,7 +137,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	broken := err != nil && q.W.Status != 0
 	if err != nil {
 		if e := q.ErrorOf(ctx, err); !broken {
-			q.sendError(e)
+			q.refuse(e, body)
 		}
 	}
 	if s.o.RequestEnded != nil {
@@ -151,10 +149,32 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+func (s *Server) mountOf(r *http.Request) (mount Mount) {
+	added := ""
+	for _, m := range s.o.Mounts {
+		switch {
+		case m.OnlyMethod == "":
+			if len(m.Prefix) > len(mount.Prefix) && strings.HasPrefix(r.URL.Path+"/", m.Prefix) {
+				mount = m
+			}
+		case strings.TrimSuffix(r.URL.Path, "/")+"/" != m.Prefix:
+		case r.Method == m.OnlyMethod:
+			return m
+		default:
+			added += ", " + m.OnlyMethod
+		}
+	}
+	if added != "" && mount.Options != nil {
+		mount.Options = maps.Clone(mount.Options)
+		mount.Options["Allow"] += added
+	}
+	return mount
+}
+
 func knownMethod(method string) string {
 	switch method {
 	case "GET", "HEAD", "PUT", "POST", "PATCH", "DELETE", "OPTIONS", "PROPFIND", "PROPPATCH", "MKCOL", "MKCALENDAR",
-		"COPY", "MOVE", "LOCK", "UNLOCK", "REPORT":
+		"COPY", "MOVE", "LOCK", "UNLOCK", "REPORT", "SEARCH":
 		return method
 	}
 	return "other"

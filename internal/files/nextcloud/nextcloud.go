@@ -64,6 +64,7 @@ func (s *server) endpoints() []endpoint {
 			endpoint{http.MethodGet, ocs + "/cloud/capabilities", true, serveCapabilities},
 			endpoint{http.MethodGet, ocs + "/cloud/user", false, s.serveUser},
 			endpoint{http.MethodGet, ocs + "/cloud/users/", false, s.serveUser},
+			endpoint{http.MethodPost, ocs + "/apps/dav/api/v1/direct", false, s.serveDirect},
 			endpoint{http.MethodDelete, ocs + "/core/apppassword", false, s.deleteAppPassword},
 		)
 	}

@@ -79,7 +79,7 @@ func serveCapabilities(_ context.Context, q *dav.Request) error {
 			"dav":       object{"chunking": "1.0"},
 			"checksums": object{"supportedTypes": []string{"SHA1", "SHA256", "MD5"}, "preferredUploadType": "SHA1"},
 			"files": object{
-				"bigfilechunking": true, "undelete": false, "versioning": false, "blacklisted_files": []string{},
+				"bigfilechunking": true, "undelete": true, "versioning": true, "blacklisted_files": []string{},
 				"chunked_upload": object{"max_size": 100 << 20, "max_parallel_count": 5},
 			},
 			"files_sharing": object{"api_enabled": false, "resharing": false, "public": object{"enabled": false}},

@@ -147,7 +147,7 @@ func (s *session) OpenFile(q *wire.Request) (_ wire.WriterAtReaderAt, err error)
 	}
 	flags := q.Pflags()
 	w := &writer{appends: flags.Append}
-	begin := func(t *files.Tree, found *files.Info) error {
+	begin := func(t *files.Tree, path string, found *files.Info) error {
 		saving := files.Saving{Source: files.Source{Path: path}, Was: found}
 		switch {
 		case s.writing[q.Filepath] != nil:

@@ -152,24 +152,27 @@ func (s *session) open(ctx context.Context, name string) (*files.Tree, error) {
 // may pass to another folder.
 func byID(t *files.Tree, path string) string { return "/" + t.ID() + "/" + path }
 
-// at does something with what is at a path; nil: nothing is.
-func (s *session) at(ctx context.Context, name string, do func(t *files.Tree, found *files.Info) error) error {
+// at does something with a path in its stored spelling, and with what is there; nil: nothing is.
+func (s *session) at(ctx context.Context, name string, do func(*files.Tree, string, *files.Info) error) error {
 	t, err := s.open(ctx, name)
 	if err != nil {
 		return err
 	}
 	defer t.Close()
 	_, path := cut(name)
+	if path, err = t.MatchSpelling(ctx, path); err != nil {
+		return err
+	}
 	found, err := t.Stat(ctx, path)
 	if err != nil {
 		return err
 	}
-	return do(t, found)
+	return do(t, path, found)
 }
 
 // existing is at for something that must be there.
 func (s *session) existing(ctx context.Context, name string, do func(*files.Tree, *files.Info) error) error {
-	return s.at(ctx, name, func(t *files.Tree, found *files.Info) error {
+	return s.at(ctx, name, func(t *files.Tree, _ string, found *files.Info) error {
 		if found == nil {
 			return files.ErrNotFound
 		}
@@ -189,7 +192,9 @@ func (s *session) Filecmd(r *wire.Request) (err error) {
 	case path == "":
 		err = errTop
 	case r.Method == "Mkdir":
-		err = s.at(s.ctx, r.Filepath, func(t *files.Tree, _ *files.Info) error { return t.MakeFolder(s.ctx, path) })
+		err = s.at(s.ctx, r.Filepath, func(t *files.Tree, path string, _ *files.Info) error {
+			return t.MakeFolder(s.ctx, path)
+		})
 	case r.Method == "Rename", r.Method == "PosixRename":
 		err = s.existing(s.ctx, r.Filepath, func(t *files.Tree, from *files.Info) error {
 			return s.rename(t, from, r)
@@ -209,7 +214,7 @@ func (s *session) remove(r *wire.Request) error {
 		w.dropped = true
 		delete(s.writing, r.Filepath)
 	}
-	return s.at(s.ctx, r.Filepath, func(t *files.Tree, found *files.Info) error {
+	return s.at(s.ctx, r.Filepath, func(t *files.Tree, _ string, found *files.Info) error {
 		switch {
 		case found == nil && w != nil:
 			return nil
@@ -234,15 +239,21 @@ func (s *session) rename(t *files.Tree, from *files.Info, r *wire.Request) error
 		return errTop
 	case r.Target == r.Filepath:
 		return nil
-	case files.IsFolder(from.Path):
-		to += "/"
 	}
 	for name := range s.writing {
 		if name == r.Target || strings.HasPrefix(name+"/", r.Filepath+"/") {
 			return errOpen
 		}
 	}
-	return s.at(s.ctx, r.Target, func(into *files.Tree, there *files.Info) error {
+	return s.at(s.ctx, r.Target, func(into *files.Tree, path string, there *files.Info) error {
+		if there != nil && there.Path == from.Path && into.SameAs(t) { // it changes the spelling
+			folder, _ := files.Split(path)
+			_, name := files.Split(to)
+			path, there = folder+name, nil
+		}
+		if to = path; files.IsFolder(from.Path) {
+			to += "/"
+		}
 		if there != nil && (r.Method == "Rename" || files.IsFolder(there.Path) || files.IsFolder(to)) {
 			return files.ErrExists
 		}
@@ -299,7 +310,7 @@ func (s *session) StatVFS(r *wire.Request) (_ *wire.StatVFS, err error) {
 	case r.Filepath == "/":
 		used, left, err = s.server.o.Files.Room(s.reading, p)
 	default:
-		err = s.at(s.reading, r.Filepath, func(t *files.Tree, _ *files.Info) (err error) {
+		err = s.at(s.reading, r.Filepath, func(t *files.Tree, _ string, _ *files.Info) (err error) {
 			used, left, err = t.Room(s.reading)
 			return err
 		})

@@ -75,7 +75,7 @@ func (c *call) get(ctx context.Context) error {
 	}
 	h.Set("Accept-Ranges", "bytes")
 	h.Set("Content-Disposition", "attachment")
-	h.Set("Content-Type", cmp.Or(o.Meta.Headers["content-type"], "application/octet-stream"))
+	h.Set("Content-Type", files.MediaTypeOf(c.path, &o.Meta))
 	h.Set("Content-Length", strconv.FormatInt(span.Length, 10))
 	if c.Method == http.MethodHead {
 		return c.answer(span.Status(), nil)
@@ -91,6 +91,7 @@ func (c *call) get(ctx context.Context) error {
 // put stores a file, or a range of it.
 func (c *call) put(ctx context.Context) error {
 	s := &files.Saving{Source: files.Source{Path: c.path, Size: c.ContentLength}, Was: c.info, Condition: c.condition()}
+	s.Parts, s.Created = c.parts, parseTime(c.Header.Get("X-OC-Ctime"))
 	// Finder sends chunks, and their sum here. Some proxies drop such a body: that must not make an empty file.
 	if size, ok := content.ParseDigits(c.Header.Get("X-Expected-Entity-Length")); ok {
 		s.Size = size

@@ -63,6 +63,11 @@ func (c *call) transfer(ctx context.Context) error {
 		return errDepth
 	}
 	to, err := c.find(ctx, destination)
+	if err == nil && x.Move && to.tree == c.tree && to.path == c.path && to.typed != c.typed { // it changes the spelling
+		folder, _ := files.Split(c.path)
+		_, name := files.Split(to.typed)
+		to.path, to.info = folder+name, nil
+	}
 	switch {
 	case errors.Is(err, files.ErrFormerMount):
 		return errFormerMount

@@ -18,22 +18,29 @@ import (
 )
 
 const (
-	nextcloudOldPrefix     = "/remote.php/webdav/"
-	nextcloudFilesPrefix   = "/remote.php/dav/files/"
-	nextcloudUploadsPrefix = "/remote.php/dav/uploads/"
+	nextcloudOldPrefix      = "/remote.php/webdav/"
+	nextcloudFilesPrefix    = "/remote.php/dav/files/"
+	nextcloudUploadsPrefix  = "/remote.php/dav/uploads/"
+	nextcloudTrashPrefix    = "/remote.php/dav/trashbin/"
+	nextcloudVersionsPrefix = "/remote.php/dav/versions/"
+	nextcloudRoot           = "/remote.php/dav/"
 )
 
 // NextcloudMounts serve a person's files and chunked uploads to Nextcloud's apps, and to drives with its address.
 func NextcloudMounts(f *files.Files, region string) (mounts []dav.Mount) {
 	handlers := map[string]func(*call, context.Context) error{
 		nextcloudOldPrefix: (*call).serveSync, nextcloudFilesPrefix: (*call).serveSync,
-		nextcloudUploadsPrefix: (*call).serveUploads,
+		nextcloudUploadsPrefix: (*call).serveUploads, nextcloudTrashPrefix: (*call).serveTrash,
+		nextcloudVersionsPrefix: (*call).serveVersions, nextcloudRoot: (*call).search,
 	}
 	for _, folder := range []string{"", dav.NextcloudFolder} {
 		for prefix, handle := range handlers {
 			mount := Mount(f, region)
 			mount.Prefix = folder + prefix
 			mount.Nextcloud = true
+			if prefix == nextcloudRoot { // which calendars and contacts have for their other methods
+				mount.OnlyMethod = "SEARCH"
+			}
 			mount.Prefetch = func(ctx context.Context, _ *dav.Request, p *people.Person) { f.PrefetchSync(ctx, p) }
 			mount.Serve = func(ctx context.Context, q *dav.Request) (err error) {
 				c := newCall(q, f, region)
@@ -52,7 +59,7 @@ func NextcloudMounts(f *files.Files, region string) (mounts []dav.Mount) {
 			mounts = append(mounts, mount)
 		}
 	}
-	return mounts
+	return append(mounts, directMount(f, region))
 }
 
 var repeatedSlashes = regexp.MustCompile("//+")
@@ -104,7 +111,22 @@ func (c *call) findInView(ctx context.Context, urlPath string) (*resource, error
 
 // findInMount looks up a path of a mount. base is the URL of the view's root.
 func (c *call) findInMount(ctx context.Context, base string, m files.SyncMount, path string) (r *resource, err error) {
-	r = &resource{base: base + m.Prefix, path: path, isMount: m.Prefix != ""}
+	if r, err = c.openMount(ctx, base, m); err != nil {
+		return nil, err
+	}
+	r.typed = path
+	if r.path, err = c.matchSpelling(ctx, r.tree, path); err != nil {
+		return nil, err
+	}
+	if r.info, err = r.tree.StatForSync(ctx, r.path); r.info != nil {
+		r.path = r.info.Path
+	}
+	return r, err
+}
+
+// openMount is the top folder of a mount, without its info.
+func (c *call) openMount(ctx context.Context, base string, m files.SyncMount) (r *resource, err error) {
+	r = &resource{base: base + m.Prefix, isMount: m.Prefix != ""}
 	if !r.isMount {
 		r.homeOf = c.view
 	}
@@ -114,18 +136,27 @@ func (c *call) findInMount(ctx context.Context, base string, m files.SyncMount, 
 	if err := c.adopt(ctx, r.tree); err != nil {
 		return nil, err
 	}
-	if r.locks, err = r.tree.Locks(ctx); err != nil {
+	r.locks, err = r.tree.Locks(ctx)
+	return r, err
+}
+
+// openMounts opens the home folder and all other mounts.
+func (c *call) openMounts(ctx context.Context, base string) (all []*resource, _ error) {
+	mounts, err := c.view.Mounts(ctx)
+	if err == nil {
+		err = c.view.FindDisplaced(ctx)
+	}
+	if err != nil {
 		return nil, err
 	}
-	if c.isFinder() {
-		if r.path, err = composed(ctx, r.tree, path); err != nil {
+	for _, m := range append([]files.SyncMount{c.view.Home()}, mounts...) {
+		r, err := c.openMount(ctx, base, m)
+		if err != nil {
 			return nil, err
 		}
+		all = append(all, r)
 	}
-	if r.info, err = r.tree.StatForSync(ctx, r.path); r.info != nil {
-		r.path = r.info.Path
-	}
-	return r, err
+	return all, nil
 }
 
 // serveSync answers a request for a file or a folder.

@@ -3,6 +3,8 @@ package webdav
 import (
 	"context"
 	"encoding/xml"
+	"errors"
+	"net/http"
 	"strconv"
 	"sync"
 
@@ -20,15 +22,21 @@ var mountTypes = map[files.FolderKind]string{files.GroupFolder: "group", files.S
 // syncListing adds to a listing the properties that Nextcloud's apps need.
 type syncListing struct {
 	*listing
-	view *files.SyncView
+	view  *files.SyncView
+	login string // of the person who asks
+}
+
+func (c *call) newSyncListing(ctx context.Context, plain *listing) *syncListing {
+	l := &syncListing{listing: plain, view: c.view, login: c.Person.Name}
+	l.override = func(i *files.Info, name xml.Name) (*dav.Element, bool, error) { return l.syncProperty(ctx, i, name) }
+	return l
 }
 
 // propfindInView answers a PROPFIND at one of Nextcloud's paths. Any failure fails all of it, since an app deletes its
 // copy of what a listing lacks. The folder itself comes first, so its ETag is read before its members.
 func (c *call) propfindInView(ctx context.Context, plain *listing) error {
-	l := &syncListing{listing: plain, view: c.view}
+	l := c.newSyncListing(ctx, plain)
 	l.readFolder = c.tree.ReadFolderForSync
-	l.override = func(i *files.Info, name xml.Name) (*dav.Element, bool, error) { return l.syncProperty(ctx, i, name) }
 	if err := l.add(c.shown()); err != nil {
 		return err
 	}
@@ -151,6 +159,18 @@ func (l *syncListing) ownCloudProperty(ctx context.Context, i *files.Info, name 
 			return "", err
 		}
 		return strconv.FormatInt(size, 10), err
+	case "favorite":
+		fileID, err := l.fileID(ctx, i)
+		if err != nil {
+			return "", err
+		}
+		isStarred, err := l.view.IsStarred(ctx, fileID)
+		return map[bool]string{false: "0", true: "1"}[isStarred], err
+	case "owner-id":
+		if top := l.in.tree.Top(); !top.IsOwn() { // the apps only compare it with their own login
+			return top.Bucket.Account.String(), nil
+		}
+		return l.login, nil
 	case "owner-display-name":
 		return l.in.tree.Top().Owner, nil
 	case "data-fingerprint":
@@ -176,6 +196,8 @@ func (l *syncListing) nextcloudProperty(ctx context.Context, i *files.Info, name
 		return strconv.FormatBool(i.Path == "" && l.in.isMount), nil
 	case "mount-type":
 		return mountTypes[l.in.tree.Top().Kind], nil
+	case "creation_time":
+		return strconv.FormatInt(max(0, i.Created.Unix()), 10), nil
 	case "upload_time":
 		return strconv.FormatInt(i.Stored.Unix(), 10), nil
 	}
@@ -199,4 +221,20 @@ func (l *syncListing) permissions(path string) string {
 		letters += "W"
 	}
 	return letters
+}
+
+// isStarChange tells whether a PROPPATCH sets a star, which is the member's own and needs no right to write.
+func (c *call) isStarChange(patch dav.Patch) bool {
+	return c.view != nil && c.info != nil && len(patch) == 1 && patch[0].Prop.Is(dav.NSOwnCloud, "favorite")
+}
+
+func (c *call) changeStar(ctx context.Context, patch dav.Patch) error {
+	value := patch[0].Prop.Value()
+	switch err := c.tree.SetStar(ctx, c.path, !patch[0].Remove && (value == "1" || value == "true")); {
+	case errors.Is(err, files.ErrTooMany): // the apps read only the answer's status
+		return dav.Refuse(http.StatusInsufficientStorage, "You have too many favorites.")
+	case err != nil:
+		return err
+	}
+	return c.SendPatch(patch)
 }

@@ -43,15 +43,12 @@ func (c *call) serveUploads(ctx context.Context) error {
 	if err := c.Take(pageBytes); err != nil {
 		return err
 	}
-	upload, err := c.files.ChunkedUpload(ctx, c.Person, name)
+	upload, err := c.files.ChunkedUpload(ctx, c.Person, name, c.how)
 	switch {
 	case err != nil:
 		return err
 	case c.Method == "MKCOL" && chunk == "":
-		if err := c.checkAnnounced(ctx); err != nil {
-			return err
-		}
-		return c.answer(http.StatusCreated, upload.Create(ctx))
+		return c.answer(http.StatusCreated, c.createUpload(ctx, upload))
 	case c.Method == "PROPFIND" && chunk == "":
 		return c.listChunks(ctx, upload, base+name+"/")
 	case c.Method == http.MethodDelete && chunk == "":
@@ -66,22 +63,32 @@ func (c *call) serveUploads(ctx context.Context) error {
 	return dav.ErrMethod
 }
 
-// checkAnnounced refuses an upload at its start if its file would be refused. The desktop app does not escape this
+// createUpload refuses an upload at its start if its file would be refused. The desktop app does not escape this
 // Destination, so one that cannot be found is left to the final MOVE.
-func (c *call) checkAnnounced(ctx context.Context) error {
-	to, err := c.findInView(ctx, dav.PathOf(c.Header.Get("Destination")))
+func (c *call) createUpload(ctx context.Context, upload *files.ChunkedUpload) error {
+	destination, _, _ := c.Destination()
+	to, err := c.findInView(ctx, destination)
 	if errors.Is(err, files.ErrFormerMount) {
 		return errFormerMount
 	}
 	if err != nil {
-		return nil //nolint:nilerr // see above
+		return upload.Create(ctx, nil, "")
 	}
 	size, _ := content.ParseDigits(c.Header.Get("OC-Total-Length"))
-	err = to.tree.MaySave(ctx, &files.Saving{Source: files.Source{Path: to.path, Size: size}, Was: to.info})
+	saving := &files.Saving{Source: files.Source{Path: to.path, Size: size}, Was: to.info}
+	err = to.tree.MaySave(ctx, saving)
+	if errors.Is(err, store.ErrQuota) {
+		if _, err := upload.Chunks(ctx); err == nil {
+			return files.ErrExists // its own parts take the room
+		}
+		if err = upload.DeleteIdle(ctx); err == nil {
+			err = to.tree.MaySave(ctx, saving)
+		}
+	}
 	if errors.Is(err, store.ErrQuota) || errors.Is(err, files.ErrDenied) {
 		return err
 	}
-	return nil
+	return upload.Create(ctx, to.tree, to.path)
 }
 
 func (c *call) putChunk(ctx context.Context, upload *files.ChunkedUpload, name string) error {
@@ -181,6 +188,7 @@ func (c *call) assemble(ctx context.Context, upload *files.ChunkedUpload, chunks
 		put.Header.Del("Content-Range")
 		put.Header.Del("X-Expected-Entity-Length")
 		c.Request.Request = put
+		c.parts = upload.Parts(chunks)
 		err = c.serve(ctx)
 		_ = body.Close() // it was only read
 	}
@@ -227,11 +235,11 @@ func (c *call) putNamedChunk(ctx context.Context) error {
 		return err
 	}
 	name := fmt.Sprintf("%x-%s-%d", sha256.Sum256([]byte(parts[1])), parts[2], count)
-	upload, err := c.files.ChunkedUpload(ctx, c.Person, name)
+	upload, err := c.files.ChunkedUpload(ctx, c.Person, name, c.how)
 	if err != nil {
 		return err
 	}
-	if err := upload.Create(ctx); err != nil && !errors.Is(err, files.ErrExists) {
+	if err := upload.Create(ctx, nil, ""); err != nil && !errors.Is(err, files.ErrExists) {
 		return err
 	}
 	if err := c.putChunk(ctx, upload, strconv.Itoa(index)); err != nil {

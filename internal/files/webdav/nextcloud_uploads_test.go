@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/engine"
 	"grange/internal/lib/id"
 	"grange/internal/store"
 )
@@ -149,4 +150,75 @@ func TestOldestFormOfChunks(t *testing.T) {
 	a.ask(201, "PUT f-chunking-77-2-0", "a", "OC-Chunked: 1", "OC-Total-Length: 2")
 	a.holds("f", "ab")
 	a.lists("", "adas/", "choir/", "f", "more/")
+}
+
+func (a *syncApp) homeStats() engine.BucketStats {
+	a.Helper()
+	stats, err := a.Parts.Stats(a.Context(), a.home)
+	a.Must(err)
+	return stats
+}
+
+// announce is upload for an app that names the file at the start.
+func (a *syncApp) announce(name, path string, chunks ...string) {
+	a.Helper()
+	a.ask(201, "MKCOL "+adasUploads+name, "", toRoot(path))
+	for _, chunk := range chunks {
+		number, text, _ := strings.Cut(chunk, "=")
+		a.ask(201, "PUT "+adasUploads+name+"/"+number, text)
+	}
+}
+
+func TestAnnouncedChunksAreStoredOnlyInTheirFolder(t *testing.T) {
+	a := newSyncApp(t)
+	a.announce("u", "f", "00003=c", "00002=wrong", "00001=a", "00004=stale", "00002=b")
+	a.ask(204, "DELETE "+adasUploads+"u/00004", "")
+	a.ask(405, "MKCOL "+adasUploads+"u", "", toRoot("f"))
+	listed := a.ask(207, "PROPFIND "+adasUploads+"u", "", "Depth: 1").Body.String()
+	if a.has(listed, "u/000001<", "u/000003<"); strings.Contains(listed, "00004") {
+		t.Errorf("the deleted chunk is listed: %s", listed)
+	}
+	a.keepsChunks(1) // the marker
+	if stats := a.homeStats(); stats.UploadBytes != 3 {
+		t.Errorf("before the MOVE: %+v", stats)
+	}
+	h := a.ask(201, "MOVE "+adasUploads+"u/.file", "", toRoot("f"), "OC-Total-Length: 3", "X-OC-Mtime: 1500000000",
+		"OC-Checksum: MD5:900150983cd24fb0d6963f7d28e17f72").Header()
+	if f := a.list("")["f"]; h.Get("OC-ETag") != f.ETag || !strings.HasSuffix(f.ETag, `-3"`) || f.Checksum == "" {
+		t.Errorf("the answer has %v, and the file %+v, which should consist of three parts", h, f)
+	}
+	a.holds("f", "abc")
+	a.has(a.ask(200, "HEAD f", "").Header().Get("Last-Modified"), "14 Jul 2017")
+
+	a.announce("corrupt", "f", "1=x")
+	a.ask(400, "MOVE "+adasUploads+"corrupt/.file", "", toRoot("f"), "OC-Checksum: MD5:00")
+	a.holds("f", "abc")
+	a.announce("elsewhere", "f", "1=x", "20000=z", "2=y")
+	a.ask(201, "MOVE "+adasUploads+"elsewhere/.file", "", toRoot("choir/g"))
+	a.holds("choir/g", "xyz")
+	a.keepsChunks(0)
+	if stats := a.homeStats(); stats.Uploads != 0 || stats.Bytes != 3 {
+		t.Errorf("at the end: %+v", stats)
+	}
+}
+
+func TestAnnouncedChunksGiveWayWhenIdle(t *testing.T) {
+	a := newSyncApp(t)
+	quota := catalog.AccountUpdate{BytesMax: new(int64(100_000))}
+	_, err := a.Parts.Catalog.UpdateAccount(t.Context(), a.Ada.Account, quota)
+	a.Must(err)
+	part := strings.Repeat("x", 45_000)
+	a.announce("abandoned", "old")
+	a.Passed.Add(int64(2 * time.Hour))
+	a.ask(201, "PUT "+adasUploads+"abandoned/1", part)
+	a.ask(507, "MKCOL "+adasUploads+"u", "", toRoot("f"), "OC-Total-Length: 90000")
+	a.Passed.Add(int64(2 * time.Hour))
+	a.ask(201, "MKCOL "+adasUploads+"u", "", toRoot("f"), "OC-Total-Length: 90000")
+	a.ask(404, "PROPFIND "+adasUploads+"abandoned", "", "Depth: 1")
+	a.ask(201, "PUT "+adasUploads+"u/1", part)
+	a.ask(405, "MKCOL "+adasUploads+"u", "", toRoot("f"), "OC-Total-Length: 90000")
+	a.ask(201, "PUT "+adasUploads+"u/2", part)
+	a.ask(201, "MOVE "+adasUploads+"u/.file", "", toRoot("f"))
+	a.announce("again", "f", "1="+part, "2="+part) // the old version will be history
+	a.ask(204, "MOVE "+adasUploads+"again/.file", "", toRoot("f"))
 }

@@ -249,6 +249,9 @@ func (c *call) proppatch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if c.isStarChange(patch) {
+		return c.changeStar(ctx, patch)
+	}
 	d, bytes := files.Description{Properties: map[string]string{}}, 0
 	for _, change := range patch {
 		switch p := change.Prop; {

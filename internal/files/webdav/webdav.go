@@ -16,8 +16,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"golang.org/x/text/unicode/norm"
-
 	"grange/internal/cluster/index/object"
 	"grange/internal/files"
 	"grange/internal/files/dav"
@@ -25,7 +23,6 @@ import (
 	"grange/internal/lib/barrier"
 	"grange/internal/lib/format"
 	"grange/internal/store"
-	"grange/internal/store/access"
 )
 
 // Prefix begins all paths.
@@ -76,7 +73,8 @@ type call struct {
 	names     map[string]*files.Tree // the same, by the names that its URLs gave
 	lists     []list                 // of its If header
 	body      *upload
-	view      *files.SyncView // nil unless the request has a path of Nextcloud; it closes the trees then
+	parts     *files.StoredParts // of the chunks that body reads, or nil
+	view      *files.SyncView    // nil unless the request has a path of Nextcloud; it closes the trees then
 }
 
 // resource is what a URL names in a bucket.
@@ -84,6 +82,7 @@ type resource struct {
 	tree    *files.Tree
 	locks   []files.Lock // of the bucket
 	path    string       // with a slash at its end if a folder is there
+	typed   string       // path in the spelling of the request
 	info    *files.Info  // nil: nothing is stored there
 	base    string       // the path of the bucket's top folder in URLs
 	isMount bool         // the tree is in a files.SyncView, and not its root
@@ -195,10 +194,9 @@ func (c *call) find(ctx context.Context, urlPath string) (r *resource, err error
 	if r.locks, err = r.tree.Locks(ctx); err != nil {
 		return nil, err
 	}
-	if r.path = path; c.isFinder() {
-		if r.path, err = composed(ctx, r.tree, path); err != nil {
-			return nil, err
-		}
+	r.typed = path
+	if r.path, err = c.matchSpelling(ctx, r.tree, path); err != nil {
+		return nil, err
 	}
 	if strings.HasSuffix(urlPath, "/") && r.path != "" { // S3 can make a file and a folder of one name
 		r.info, err = r.tree.Stat(ctx, r.path+"/")
@@ -257,27 +255,11 @@ func (c *call) isExplorer() bool {
 	return strings.HasPrefix(c.UserAgent(), "Microsoft-WebDAV-MiniRedir/")
 }
 
-// composed is the path that Finder means. It sends "é" as "e" and an accent, however the name was listed. All other
-// systems write one character, so that is taken unless the name exists as Finder sends it.
-func composed(ctx context.Context, t *files.Tree, path string) (string, error) {
-	if norm.NFC.IsNormalString(path) {
-		return path, nil
+func (c *call) matchSpelling(ctx context.Context, t *files.Tree, path string) (string, error) {
+	if c.isFinder() {
+		return t.MatchOrCompose(ctx, path)
 	}
-	if err := t.May(access.ListBucket, path); err != nil { // which bounds its length, too
-		return "", err
-	}
-	found := ""
-	for name := range strings.SplitAfterSeq(path, "/") {
-		there, err := t.Stat(ctx, found+name)
-		if err != nil {
-			return "", err
-		}
-		if there == nil {
-			name = norm.NFC.String(name)
-		}
-		found += name
-	}
-	return found, nil
+	return t.MatchSpelling(ctx, path)
 }
 
 func (r *resource) url(path string) string {

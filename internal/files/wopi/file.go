@@ -87,7 +87,8 @@ func (c *fileRequest) stat(ctx context.Context) (*files.Info, error) {
 }
 
 // putFile saves under the editor's lock. An unlocked file is saved only if nothing can be lost: it is empty, or has
-// the timestamp that the editor last saw. So work survives a lock that has expired.
+// the timestamp that the editor last saw. So work survives a lock that has expired. Collabora leaves the timestamp out
+// when a member has answered a conflict with "Overwrite".
 func (c *fileRequest) putFile(ctx context.Context) error {
 	was, err := c.stat(ctx)
 	if err != nil {
@@ -100,11 +101,13 @@ func (c *fileRequest) putFile(ctx context.Context) error {
 	lockID := c.r.Header.Get("X-WOPI-Lock")
 	seen := cmp.Or(c.r.Header.Get("X-COOL-WOPI-Timestamp"), c.r.Header.Get("X-LOOL-WOPI-Timestamp"))
 	switch {
+	case c.isLoggedOut && !holds(lock, lockID):
+		return errBadToken
 	case lock != nil && !holds(lock, lockID):
 		return &lockConflictError{lock}
 	case seen != "" && !sameTime(seen, was.Modified):
 		return files.ErrChanged
-	case lock == nil && seen == "" && was.Size > 0:
+	case lock == nil && seen == "" && was.Size > 0 && !c.isCollabora():
 		return &lockConflictError{}
 	}
 	c.tree.HoldEditorLock(c.grant.Path, lockID)
@@ -119,6 +122,8 @@ func (c *fileRequest) putFile(ctx context.Context) error {
 	c.w.Header().Set("X-WOPI-ItemVersion", etag)
 	return c.sendJSON(http.StatusOK, map[string]string{"LastModifiedTime": formatTime(modified)})
 }
+
+func (c *fileRequest) isCollabora() bool { return c.r.Header.Get("X-COOL-WOPI-IsModifiedByUser") != "" }
 
 func sameTime(text string, t time.Time) bool {
 	parsed, err := time.Parse(time.RFC3339Nano, text)

@@ -76,6 +76,9 @@ func (c *fileRequest) changeLock(ctx context.Context, operation string) error {
 		oldID = lockID
 	}
 	if oldID != "" && !holds(lock, oldID) {
+		if c.isLoggedOut {
+			return errBadToken // a conflict would tell the lock, with which the token could save
+		}
 		return &lockConflictError{lock}
 	}
 	if operation == "UNLOCK" || oldID != "" && oldID != lockID {

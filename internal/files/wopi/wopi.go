@@ -78,6 +78,8 @@ type fileRequest struct {
 	grant   grant
 	session *people.Session
 	tree    *files.Tree
+	// isLoggedOut says that the session has ended, and has only its person.
+	isLoggedOut bool
 }
 
 // ServeHTTP implements http.Handler.
@@ -104,8 +106,8 @@ func (c *fileRequest) serve() error {
 	ctx, end := barrier.ShareUntilWrite(c.r.Context())
 	defer end()
 	token := c.r.URL.Query().Get("access_token")
-	var err error
-	if c.grant, c.session, err = c.openToken(ctx, token); err != nil {
+	err := c.openToken(ctx, token)
+	if err != nil {
 		return err
 	}
 	share := c.budget.Share()

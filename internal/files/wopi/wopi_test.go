@@ -79,6 +79,44 @@ func TestSaveAfterAnExpiredLockLosesNobodysWork(t *testing.T) {
 	o.Stores("a.odt=forced [a.odt=other] [a.odt=two] [a.odt=one]")
 }
 
+func TestCollaboraOverwritesWithoutItsLock(t *testing.T) {
+	o := newOffice(t, collaboraApps)
+	o.Must(o.write("adas", "a.odt", "one"))
+	e := o.open(o.near, "ada", "adas", "a.odt")
+	seen := e.call(200, "", "", "").text("LastModifiedTime")
+	o.Passed.Add(int64(time.Minute))
+	o.Must(o.write("adas", "a.odt", "other"))
+	const byUser = "X-COOL-WOPI-IsModifiedByUser"
+	e.call(409, "PUT", "/contents", "mine", lockHeader, "l", byUser, "true", coolTime, seen)
+	e.call(200, "PUT", "/contents", "mine", lockHeader, "l", byUser, "true")
+	o.Stores("a.odt=mine [a.odt=other] [a.odt=one]")
+}
+
+func TestLastSaveOutlivesTheLogoutButNoRevocation(t *testing.T) {
+	o := newOffice(t, onlyOfficeApps)
+	o.Must(o.write("adas", "a.docx", "one"))
+	logOut := func() *editor {
+		e := o.open(o.near, "ada", "adas", "a.docx")
+		e.call(200, "LOCK", "", "", lockHeader, "l")
+		o.Must(o.People.EndSession(t.Context(), o.Ada.ID, e.session.ID))
+		return e
+	}
+	e := logOut()
+	e.call(401, "", "/contents", "")
+	e.call(401, "REFRESH_LOCK", "", "", lockHeader, "l")
+	e.call(401, "PUT_RELATIVE", "", "copy", "X-WOPI-SuggestedTarget", ".pdf")
+	e.call(401, "PUT", "/contents", "guessed", lockHeader, "other")
+	e.call(401, "UNLOCK", "", "", lockHeader, "other")
+	e.call(200, "PUT", "/contents", "two", lockHeader, "l")
+	e.call(200, "UNLOCK", "", "", lockHeader, "l")
+	e.call(401, "PUT", "/contents", "late", lockHeader, "l")
+
+	e = logOut()
+	o.Must(o.People.EndSessions(t.Context(), filestest.Operator, o.Ada.ID))
+	e.call(401, "PUT", "/contents", "revoked", lockHeader, "l")
+	o.Stores("a.docx=two [a.docx=one]")
+}
+
 func TestWebDAVLockKeepsTheEditorOut(t *testing.T) {
 	o := newOffice(t, collaboraApps)
 	o.Must(o.write("adas", "a.odt", "one"))

@@ -259,7 +259,7 @@ func (s *People) TransferBucket(ctx context.Context, b *catalog.Bucket, to userd
 		if err != nil {
 			return fmt.Errorf("measure bucket %s: %w", one.Name, err)
 		}
-		total += stats.Bytes + stats.ItemBytes
+		total += store.Summary{Bucket: one, Stats: stats}.Charged()
 	}
 	if account.BytesMax > 0 && total > account.BytesMax {
 		return store.ErrQuota

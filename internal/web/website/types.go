@@ -5,7 +5,13 @@ import (
 	"strings"
 )
 
-// types are the media types of files by their endings: those of the web, whatever the machine knows of others.
+const (
+	openDocument  = "application/vnd.oasis.opendocument."
+	officeOpenXML = "application/vnd.openxmlformats-officedocument."
+)
+
+// types are the media types of files by their endings: those of the web, of cameras and of office programs, whatever
+// the machine knows of others.
 var types = map[string]string{
 	".html": "text/html; charset=utf-8", ".htm": "text/html; charset=utf-8", ".xhtml": "application/xhtml+xml",
 	".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".mjs": "text/javascript; charset=utf-8",
@@ -21,6 +27,13 @@ var types = map[string]string{
 	".mp3": "audio/mpeg", ".ogg": "audio/ogg", ".opus": "audio/ogg", ".flac": "audio/flac", ".wav": "audio/wav",
 	".m4a": "audio/mp4", ".vtt": "text/vtt; charset=utf-8",
 	".zip": "application/zip", ".gz": "application/gzip", ".epub": "application/epub+zip",
+	".heic": "image/heic", ".heif": "image/heif", ".tif": "image/tiff", ".tiff": "image/tiff", ".dng": "image/x-adobe-dng",
+	".m4v": "video/mp4", ".3gp": "video/3gpp", ".mkv": "video/x-matroska", ".avi": "video/x-msvideo",
+	".mpg": "video/mpeg", ".mpeg": "video/mpeg", ".aac": "audio/aac", ".amr": "audio/amr", ".rtf": "application/rtf",
+	".odt": openDocument + "text", ".ods": openDocument + "spreadsheet", ".odp": openDocument + "presentation",
+	".odg": openDocument + "graphics", ".docx": officeOpenXML + "wordprocessingml.document",
+	".xlsx": officeOpenXML + "spreadsheetml.sheet", ".pptx": officeOpenXML + "presentationml.presentation",
+	".doc": "application/msword", ".xls": "application/vnd.ms-excel", ".ppt": "application/vnd.ms-powerpoint",
 }
 
 // TypeOf is the media type of a file by the ending of its name. What is not known is bytes, which browsers download.

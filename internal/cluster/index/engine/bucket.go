@@ -56,6 +56,8 @@ type BucketStats struct {
 	Items       int64
 	ItemBytes   int64
 	Sealed      bool // the bucket was deleted
+	// HistoryBytes is the part of Bytes that earlier versions and the trash of a tree take. It is 0 in other buckets.
+	HistoryBytes int64
 }
 
 // TreeStage is how the keys of a bucket are stored.
@@ -75,6 +77,10 @@ type TreeState struct {
 	Stage      TreeStage
 	Cursor     string
 	LastNumber uint64 // the last folder number or change number that was given
+	// The journal has the entries above JournalDropped, up to JournalLast. They are all changes after JournalStart, in
+	// milliseconds since 1970; 0: not known yet.
+	JournalDropped, JournalLast uint64
+	JournalStart                int64
 }
 
 // Holds reports whether the versions of a key are in the tree.
@@ -86,11 +92,17 @@ func (t TreeState) toPB() *indexpb.TreeState {
 	if t.Stage == Flat {
 		return nil
 	}
-	return &indexpb.TreeState{Stage: uint32(t.Stage), Cursor: []byte(t.Cursor), LastNumber: t.LastNumber}
+	return &indexpb.TreeState{
+		Stage: uint32(t.Stage), Cursor: []byte(t.Cursor), LastNumber: t.LastNumber,
+		JournalDropped: t.JournalDropped, JournalLast: t.JournalLast, JournalStart: t.JournalStart,
+	}
 }
 
 func treeStateFromPB(m *indexpb.TreeState) TreeState {
-	return TreeState{Stage: TreeStage(m.GetStage()), Cursor: string(m.GetCursor()), LastNumber: m.GetLastNumber()}
+	return TreeState{
+		Stage: TreeStage(m.GetStage()), Cursor: string(m.GetCursor()), LastNumber: m.GetLastNumber(),
+		JournalDropped: m.GetJournalDropped(), JournalLast: m.GetJournalLast(), JournalStart: m.GetJournalStart(),
+	}
 }
 
 // BucketState is the row of a bucket.
@@ -111,7 +123,7 @@ func BucketFromPB(m *indexpb.Bucket) BucketState {
 		BucketStats: BucketStats{
 			Objects: m.GetObjects(), Versions: m.GetVersions(), Bytes: m.GetBytes(),
 			Uploads: m.GetUploads(), UploadBytes: m.GetUploadBytes(),
-			Items: m.GetItems(), ItemBytes: m.GetItemBytes(), Sealed: m.GetSealed(),
+			Items: m.GetItems(), ItemBytes: m.GetItemBytes(), Sealed: m.GetSealed(), HistoryBytes: m.GetHistoryBytes(),
 		},
 	}
 }
@@ -122,8 +134,21 @@ func (s *BucketState) ToPB() *indexpb.Bucket {
 		NextSeq: s.Seq, Objects: s.Objects, Versions: s.Versions, Bytes: s.Bytes, Uploads: s.Uploads,
 		UploadBytes: s.UploadBytes, Items: s.Items, ItemBytes: s.ItemBytes, FileLocks: s.FileLocks,
 		Sealed: s.Sealed, Versioning: uint32(s.Versioning), Lock: LockRuleToPB(s.Lock), Notifies: s.Notifies,
-		Tree: s.Tree.toPB(),
+		Tree: s.Tree.toPB(), HistoryBytes: s.HistoryBytes,
 	}
+}
+
+// LimitsToPB is the form of limits in a command; nil: there are none.
+func LimitsToPB(l Limits) *indexpb.Limits {
+	if l == (Limits{}) {
+		return nil
+	}
+	return &indexpb.Limits{Bytes: l.Bytes, Objects: l.Objects, FreeHistory: l.FreeHistory}
+}
+
+// LimitsFromPB reads what LimitsToPB wrote.
+func LimitsFromPB(p *indexpb.Limits) Limits {
+	return Limits{Bytes: p.GetBytes(), Objects: p.GetObjects(), FreeHistory: p.GetFreeHistory()}
 }
 
 // LockRuleToPB is the stored form of a rule; nil when the bucket has no Object Lock.

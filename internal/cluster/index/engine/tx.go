@@ -199,7 +199,8 @@ func (tx *Tx) DeleteRange(lower, upper []byte) error { return tx.batch.DeleteRan
 // it smaller is allowed even when it is past its limit.
 func (tx *Tx) OverQuota(l Limits, moreBytes, moreThings int64) bool {
 	s := &tx.state
-	return l.Bytes > 0 && moreBytes > 0 && s.Bytes+s.ItemBytes+moreBytes > l.Bytes ||
+	charged := s.Bytes + s.ItemBytes - min(s.HistoryBytes, l.FreeHistory)
+	return l.Bytes > 0 && moreBytes > 0 && charged+moreBytes > l.Bytes ||
 		l.Objects > 0 && moreThings > 0 && s.Objects+s.Items+moreThings > l.Objects
 }
 

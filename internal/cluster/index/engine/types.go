@@ -28,6 +28,8 @@ type Extent struct {
 type Limits struct {
 	Bytes   int64
 	Objects int64
+	// FreeHistory is how much of BucketStats.HistoryBytes does not count for Bytes.
+	FreeHistory int64
 }
 
 // Code is the answer of a command.

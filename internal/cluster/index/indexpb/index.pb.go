@@ -82,7 +82,7 @@ func (x Release_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Release_Kind.Descriptor instead.
 func (Release_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{25, 0}
+	return file_index_proto_rawDescGZIP(), []int{26, 0}
 }
 
 type Machine struct {
@@ -207,8 +207,9 @@ type Bucket struct {
 	Notifies      bool                   `protobuf:"varint,10,opt,name=notifies,proto3" json:"notifies,omitempty"`    // there is a Notification
 	Items         int64                  `protobuf:"varint,11,opt,name=items,proto3" json:"items,omitempty"`
 	ItemBytes     int64                  `protobuf:"varint,12,opt,name=item_bytes,json=itemBytes,proto3" json:"item_bytes,omitempty"`
-	FileLocks     int64                  `protobuf:"varint,13,opt,name=file_locks,json=fileLocks,proto3" json:"file_locks,omitempty"` // rows of FileLock
-	Tree          *TreeState             `protobuf:"bytes,14,opt,name=tree,proto3" json:"tree,omitempty"`                             // absent: the bucket is flat. Needs format 6
+	FileLocks     int64                  `protobuf:"varint,13,opt,name=file_locks,json=fileLocks,proto3" json:"file_locks,omitempty"`          // rows of FileLock
+	Tree          *TreeState             `protobuf:"bytes,14,opt,name=tree,proto3" json:"tree,omitempty"`                                      // absent: the bucket is flat. Needs format 6
+	HistoryBytes  int64                  `protobuf:"varint,15,opt,name=history_bytes,json=historyBytes,proto3" json:"history_bytes,omitempty"` // of a tree: the part of bytes that is not in current files
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -341,13 +342,23 @@ func (x *Bucket) GetTree() *TreeState {
 	return nil
 }
 
+func (x *Bucket) GetHistoryBytes() int64 {
+	if x != nil {
+		return x.HistoryBytes
+	}
+	return 0
+}
+
 type TreeState struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Stage         uint32                 `protobuf:"varint,1,opt,name=stage,proto3" json:"stage,omitempty"`                             // 1 being converted, 2 a tree
-	Cursor        []byte                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`                            // while it is converted: the keys below it are in the tree
-	LastNumber    uint64                 `protobuf:"varint,3,opt,name=last_number,json=lastNumber,proto3" json:"last_number,omitempty"` // the last folder number or change number that was given
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Stage          uint32                 `protobuf:"varint,1,opt,name=stage,proto3" json:"stage,omitempty"`                                         // 1 being converted, 2 a tree
+	Cursor         []byte                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`                                        // while it is converted: the keys below it are in the tree
+	LastNumber     uint64                 `protobuf:"varint,3,opt,name=last_number,json=lastNumber,proto3" json:"last_number,omitempty"`             // the last folder number or change number that was given
+	JournalDropped uint64                 `protobuf:"varint,4,opt,name=journal_dropped,json=journalDropped,proto3" json:"journal_dropped,omitempty"` // the journal has the entries above this number
+	JournalLast    uint64                 `protobuf:"varint,5,opt,name=journal_last,json=journalLast,proto3" json:"journal_last,omitempty"`          // and up to this one
+	JournalStart   int64                  `protobuf:"varint,6,opt,name=journal_start,json=journalStart,proto3" json:"journal_start,omitempty"`       // it has all changes after this time; 0: not known yet
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *TreeState) Reset() {
@@ -401,6 +412,152 @@ func (x *TreeState) GetLastNumber() uint64 {
 	return 0
 }
 
+func (x *TreeState) GetJournalDropped() uint64 {
+	if x != nil {
+		return x.JournalDropped
+	}
+	return 0
+}
+
+func (x *TreeState) GetJournalLast() uint64 {
+	if x != nil {
+		return x.JournalLast
+	}
+	return 0
+}
+
+func (x *TreeState) GetJournalStart() int64 {
+	if x != nil {
+		return x.JournalStart
+	}
+	return 0
+}
+
+// JournalEntry is a change of the current files of a tree.
+type JournalEntry struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          uint32                 `protobuf:"varint,1,opt,name=kind,proto3" json:"kind,omitempty"` // 1 added, 2 updated, 3 deleted, 4 moved, 5 restored
+	Node          uint64                 `protobuf:"varint,2,opt,name=node,proto3" json:"node,omitempty"`
+	IsFolder      bool                   `protobuf:"varint,3,opt,name=is_folder,json=isFolder,proto3" json:"is_folder,omitempty"`
+	Time          int64                  `protobuf:"varint,4,opt,name=time,proto3" json:"time,omitempty"`
+	Author        []byte                 `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`
+	Path          []byte                 `protobuf:"bytes,6,opt,name=path,proto3" json:"path,omitempty"`
+	From          []byte                 `protobuf:"bytes,7,opt,name=from,proto3" json:"from,omitempty"`                                     // of a move
+	PreviousEtag  []byte                 `protobuf:"bytes,8,opt,name=previous_etag,json=previousEtag,proto3" json:"previous_etag,omitempty"` // of the file that was updated or deleted
+	Number        uint64                 `protobuf:"varint,9,opt,name=number,proto3" json:"number,omitempty"`                                // only in answers
+	Deletion      uint64                 `protobuf:"varint,10,opt,name=deletion,proto3" json:"deletion,omitempty"`                           // the seq of a folder's deletion: that of this entry, or the one that a file was restored from
+	Inside        []byte                 `protobuf:"bytes,11,opt,name=inside,proto3" json:"inside,omitempty"`                                // the path of such a file below that folder
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JournalEntry) Reset() {
+	*x = JournalEntry{}
+	mi := &file_index_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JournalEntry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JournalEntry) ProtoMessage() {}
+
+func (x *JournalEntry) ProtoReflect() protoreflect.Message {
+	mi := &file_index_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JournalEntry.ProtoReflect.Descriptor instead.
+func (*JournalEntry) Descriptor() ([]byte, []int) {
+	return file_index_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *JournalEntry) GetKind() uint32 {
+	if x != nil {
+		return x.Kind
+	}
+	return 0
+}
+
+func (x *JournalEntry) GetNode() uint64 {
+	if x != nil {
+		return x.Node
+	}
+	return 0
+}
+
+func (x *JournalEntry) GetIsFolder() bool {
+	if x != nil {
+		return x.IsFolder
+	}
+	return false
+}
+
+func (x *JournalEntry) GetTime() int64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+func (x *JournalEntry) GetAuthor() []byte {
+	if x != nil {
+		return x.Author
+	}
+	return nil
+}
+
+func (x *JournalEntry) GetPath() []byte {
+	if x != nil {
+		return x.Path
+	}
+	return nil
+}
+
+func (x *JournalEntry) GetFrom() []byte {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *JournalEntry) GetPreviousEtag() []byte {
+	if x != nil {
+		return x.PreviousEtag
+	}
+	return nil
+}
+
+func (x *JournalEntry) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *JournalEntry) GetDeletion() uint64 {
+	if x != nil {
+		return x.Deletion
+	}
+	return 0
+}
+
+func (x *JournalEntry) GetInside() []byte {
+	if x != nil {
+		return x.Inside
+	}
+	return nil
+}
+
 // Folder is a folder of a tree. Its usage counts the heads at any depth, but for those in deleted subfolders.
 type Folder struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -420,7 +577,7 @@ type Folder struct {
 
 func (x *Folder) Reset() {
 	*x = Folder{}
-	mi := &file_index_proto_msgTypes[3]
+	mi := &file_index_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -432,7 +589,7 @@ func (x *Folder) String() string {
 func (*Folder) ProtoMessage() {}
 
 func (x *Folder) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[3]
+	mi := &file_index_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -445,7 +602,7 @@ func (x *Folder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Folder.ProtoReflect.Descriptor instead.
 func (*Folder) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{3}
+	return file_index_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Folder) GetParent() uint64 {
@@ -532,7 +689,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_index_proto_msgTypes[4]
+	mi := &file_index_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -544,7 +701,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[4]
+	mi := &file_index_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -557,7 +714,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{4}
+	return file_index_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Node) GetFolder() uint64 {
@@ -609,7 +766,7 @@ type Deletion struct {
 
 func (x *Deletion) Reset() {
 	*x = Deletion{}
-	mi := &file_index_proto_msgTypes[5]
+	mi := &file_index_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -621,7 +778,7 @@ func (x *Deletion) String() string {
 func (*Deletion) ProtoMessage() {}
 
 func (x *Deletion) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[5]
+	mi := &file_index_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -634,7 +791,7 @@ func (x *Deletion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deletion.ProtoReflect.Descriptor instead.
 func (*Deletion) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{5}
+	return file_index_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Deletion) GetNode() uint64 {
@@ -685,7 +842,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_index_proto_msgTypes[6]
+	mi := &file_index_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -697,7 +854,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[6]
+	mi := &file_index_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -710,7 +867,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{6}
+	return file_index_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Notification) GetBucketName() []byte {
@@ -755,7 +912,7 @@ type NotificationRule struct {
 
 func (x *NotificationRule) Reset() {
 	*x = NotificationRule{}
-	mi := &file_index_proto_msgTypes[7]
+	mi := &file_index_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -767,7 +924,7 @@ func (x *NotificationRule) String() string {
 func (*NotificationRule) ProtoMessage() {}
 
 func (x *NotificationRule) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[7]
+	mi := &file_index_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -780,7 +937,7 @@ func (x *NotificationRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotificationRule.ProtoReflect.Descriptor instead.
 func (*NotificationRule) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{7}
+	return file_index_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *NotificationRule) GetId() []byte {
@@ -839,7 +996,7 @@ type Outbox struct {
 
 func (x *Outbox) Reset() {
 	*x = Outbox{}
-	mi := &file_index_proto_msgTypes[8]
+	mi := &file_index_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -851,7 +1008,7 @@ func (x *Outbox) String() string {
 func (*Outbox) ProtoMessage() {}
 
 func (x *Outbox) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[8]
+	mi := &file_index_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -864,7 +1021,7 @@ func (x *Outbox) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outbox.ProtoReflect.Descriptor instead.
 func (*Outbox) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{8}
+	return file_index_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Outbox) GetWaiting() uint64 {
@@ -918,7 +1075,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_index_proto_msgTypes[9]
+	mi := &file_index_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -930,7 +1087,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[9]
+	mi := &file_index_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -943,7 +1100,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{9}
+	return file_index_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Event) GetName() []byte {
@@ -1009,7 +1166,7 @@ type Origin struct {
 
 func (x *Origin) Reset() {
 	*x = Origin{}
-	mi := &file_index_proto_msgTypes[10]
+	mi := &file_index_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1021,7 +1178,7 @@ func (x *Origin) String() string {
 func (*Origin) ProtoMessage() {}
 
 func (x *Origin) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[10]
+	mi := &file_index_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1034,7 +1191,7 @@ func (x *Origin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Origin.ProtoReflect.Descriptor instead.
 func (*Origin) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{10}
+	return file_index_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Origin) GetTime() int64 {
@@ -1084,7 +1241,7 @@ type LockRule struct {
 
 func (x *LockRule) Reset() {
 	*x = LockRule{}
-	mi := &file_index_proto_msgTypes[11]
+	mi := &file_index_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1096,7 +1253,7 @@ func (x *LockRule) String() string {
 func (*LockRule) ProtoMessage() {}
 
 func (x *LockRule) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[11]
+	mi := &file_index_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1109,7 +1266,7 @@ func (x *LockRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRule.ProtoReflect.Descriptor instead.
 func (*LockRule) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{11}
+	return file_index_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *LockRule) GetMode() uint32 {
@@ -1145,7 +1302,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_index_proto_msgTypes[12]
+	mi := &file_index_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1157,7 +1314,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[12]
+	mi := &file_index_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1170,7 +1327,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{12}
+	return file_index_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Lock) GetMode() uint32 {
@@ -1206,7 +1363,7 @@ type Checksum struct {
 
 func (x *Checksum) Reset() {
 	*x = Checksum{}
-	mi := &file_index_proto_msgTypes[13]
+	mi := &file_index_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1218,7 +1375,7 @@ func (x *Checksum) String() string {
 func (*Checksum) ProtoMessage() {}
 
 func (x *Checksum) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[13]
+	mi := &file_index_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1231,7 +1388,7 @@ func (x *Checksum) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checksum.ProtoReflect.Descriptor instead.
 func (*Checksum) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{13}
+	return file_index_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Checksum) GetAlgorithm() uint32 {
@@ -1298,7 +1455,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_index_proto_msgTypes[14]
+	mi := &file_index_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1310,7 +1467,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[14]
+	mi := &file_index_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1323,7 +1480,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{14}
+	return file_index_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Record) GetSeq() uint64 {
@@ -1511,7 +1668,7 @@ type Pair struct {
 
 func (x *Pair) Reset() {
 	*x = Pair{}
-	mi := &file_index_proto_msgTypes[15]
+	mi := &file_index_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1523,7 +1680,7 @@ func (x *Pair) String() string {
 func (*Pair) ProtoMessage() {}
 
 func (x *Pair) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[15]
+	mi := &file_index_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1536,7 +1693,7 @@ func (x *Pair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pair.ProtoReflect.Descriptor instead.
 func (*Pair) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{15}
+	return file_index_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Pair) GetName() []byte {
@@ -1569,7 +1726,7 @@ type Meta struct {
 
 func (x *Meta) Reset() {
 	*x = Meta{}
-	mi := &file_index_proto_msgTypes[16]
+	mi := &file_index_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1581,7 +1738,7 @@ func (x *Meta) String() string {
 func (*Meta) ProtoMessage() {}
 
 func (x *Meta) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[16]
+	mi := &file_index_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1594,7 +1751,7 @@ func (x *Meta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Meta.ProtoReflect.Descriptor instead.
 func (*Meta) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{16}
+	return file_index_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Meta) GetHeaders() []*Pair {
@@ -1665,7 +1822,7 @@ type Extent struct {
 
 func (x *Extent) Reset() {
 	*x = Extent{}
-	mi := &file_index_proto_msgTypes[17]
+	mi := &file_index_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1677,7 +1834,7 @@ func (x *Extent) String() string {
 func (*Extent) ProtoMessage() {}
 
 func (x *Extent) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[17]
+	mi := &file_index_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1690,7 +1847,7 @@ func (x *Extent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Extent.ProtoReflect.Descriptor instead.
 func (*Extent) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{17}
+	return file_index_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Extent) GetHash() []byte {
@@ -1735,7 +1892,7 @@ type PartRef struct {
 
 func (x *PartRef) Reset() {
 	*x = PartRef{}
-	mi := &file_index_proto_msgTypes[18]
+	mi := &file_index_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1747,7 +1904,7 @@ func (x *PartRef) String() string {
 func (*PartRef) ProtoMessage() {}
 
 func (x *PartRef) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[18]
+	mi := &file_index_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1760,7 +1917,7 @@ func (x *PartRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartRef.ProtoReflect.Descriptor instead.
 func (*PartRef) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{18}
+	return file_index_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PartRef) GetNumber() uint32 {
@@ -1817,7 +1974,7 @@ type Payload struct {
 
 func (x *Payload) Reset() {
 	*x = Payload{}
-	mi := &file_index_proto_msgTypes[19]
+	mi := &file_index_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1829,7 +1986,7 @@ func (x *Payload) String() string {
 func (*Payload) ProtoMessage() {}
 
 func (x *Payload) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[19]
+	mi := &file_index_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1842,7 +1999,7 @@ func (x *Payload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Payload.ProtoReflect.Descriptor instead.
 func (*Payload) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{19}
+	return file_index_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Payload) GetInline() []byte {
@@ -1885,7 +2042,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_index_proto_msgTypes[20]
+	mi := &file_index_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1897,7 +2054,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[20]
+	mi := &file_index_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1910,7 +2067,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{20}
+	return file_index_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Run) GetSalt() []byte {
@@ -1949,7 +2106,7 @@ type Upload struct {
 
 func (x *Upload) Reset() {
 	*x = Upload{}
-	mi := &file_index_proto_msgTypes[21]
+	mi := &file_index_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1961,7 +2118,7 @@ func (x *Upload) String() string {
 func (*Upload) ProtoMessage() {}
 
 func (x *Upload) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[21]
+	mi := &file_index_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1974,7 +2131,7 @@ func (x *Upload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upload.ProtoReflect.Descriptor instead.
 func (*Upload) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{21}
+	return file_index_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Upload) GetInitiated() int64 {
@@ -2040,7 +2197,7 @@ type Part struct {
 
 func (x *Part) Reset() {
 	*x = Part{}
-	mi := &file_index_proto_msgTypes[22]
+	mi := &file_index_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2052,7 +2209,7 @@ func (x *Part) String() string {
 func (*Part) ProtoMessage() {}
 
 func (x *Part) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[22]
+	mi := &file_index_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2065,7 +2222,7 @@ func (x *Part) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Part.ProtoReflect.Descriptor instead.
 func (*Part) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{22}
+	return file_index_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Part) GetSeq() uint64 {
@@ -2123,7 +2280,7 @@ type Reference struct {
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_index_proto_msgTypes[23]
+	mi := &file_index_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2135,7 +2292,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[23]
+	mi := &file_index_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2148,7 +2305,7 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{23}
+	return file_index_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Reference) GetCount() uint64 {
@@ -2197,7 +2354,7 @@ type Garbage struct {
 
 func (x *Garbage) Reset() {
 	*x = Garbage{}
-	mi := &file_index_proto_msgTypes[24]
+	mi := &file_index_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2209,7 +2366,7 @@ func (x *Garbage) String() string {
 func (*Garbage) ProtoMessage() {}
 
 func (x *Garbage) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[24]
+	mi := &file_index_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2222,7 +2379,7 @@ func (x *Garbage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Garbage.ProtoReflect.Descriptor instead.
 func (*Garbage) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{24}
+	return file_index_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Garbage) GetSize() uint32 {
@@ -2260,7 +2417,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_index_proto_msgTypes[25]
+	mi := &file_index_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2272,7 +2429,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[25]
+	mi := &file_index_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2285,7 +2442,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{25}
+	return file_index_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Release) GetKind() Release_Kind {
@@ -2342,7 +2499,7 @@ type Condition struct {
 
 func (x *Condition) Reset() {
 	*x = Condition{}
-	mi := &file_index_proto_msgTypes[26]
+	mi := &file_index_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2354,7 +2511,7 @@ func (x *Condition) String() string {
 func (*Condition) ProtoMessage() {}
 
 func (x *Condition) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[26]
+	mi := &file_index_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2367,7 +2524,7 @@ func (x *Condition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Condition.ProtoReflect.Descriptor instead.
 func (*Condition) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{26}
+	return file_index_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Condition) GetIfMatch() [][]byte {
@@ -2402,13 +2559,14 @@ type Limits struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Bytes         int64                  `protobuf:"varint,1,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	Objects       int64                  `protobuf:"varint,2,opt,name=objects,proto3" json:"objects,omitempty"`
+	FreeHistory   int64                  `protobuf:"varint,3,opt,name=free_history,json=freeHistory,proto3" json:"free_history,omitempty"` // how much of Bucket.history_bytes does not count. Needs format 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Limits) Reset() {
 	*x = Limits{}
-	mi := &file_index_proto_msgTypes[27]
+	mi := &file_index_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2420,7 +2578,7 @@ func (x *Limits) String() string {
 func (*Limits) ProtoMessage() {}
 
 func (x *Limits) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[27]
+	mi := &file_index_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2433,7 +2591,7 @@ func (x *Limits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limits.ProtoReflect.Descriptor instead.
 func (*Limits) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{27}
+	return file_index_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Limits) GetBytes() int64 {
@@ -2446,6 +2604,13 @@ func (x *Limits) GetBytes() int64 {
 func (x *Limits) GetObjects() int64 {
 	if x != nil {
 		return x.Objects
+	}
+	return 0
+}
+
+func (x *Limits) GetFreeHistory() int64 {
+	if x != nil {
+		return x.FreeHistory
 	}
 	return 0
 }
@@ -2468,7 +2633,7 @@ type Put struct {
 
 func (x *Put) Reset() {
 	*x = Put{}
-	mi := &file_index_proto_msgTypes[28]
+	mi := &file_index_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2480,7 +2645,7 @@ func (x *Put) String() string {
 func (*Put) ProtoMessage() {}
 
 func (x *Put) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[28]
+	mi := &file_index_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2493,7 +2658,7 @@ func (x *Put) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Put.ProtoReflect.Descriptor instead.
 func (*Put) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{28}
+	return file_index_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Put) GetBucket() uint64 {
@@ -2584,7 +2749,7 @@ type Delete struct {
 
 func (x *Delete) Reset() {
 	*x = Delete{}
-	mi := &file_index_proto_msgTypes[29]
+	mi := &file_index_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2596,7 +2761,7 @@ func (x *Delete) String() string {
 func (*Delete) ProtoMessage() {}
 
 func (x *Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[29]
+	mi := &file_index_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2609,7 +2774,7 @@ func (x *Delete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delete.ProtoReflect.Descriptor instead.
 func (*Delete) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{29}
+	return file_index_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Delete) GetBucket() uint64 {
@@ -2692,7 +2857,7 @@ type DeleteMany struct {
 
 func (x *DeleteMany) Reset() {
 	*x = DeleteMany{}
-	mi := &file_index_proto_msgTypes[30]
+	mi := &file_index_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2704,7 +2869,7 @@ func (x *DeleteMany) String() string {
 func (*DeleteMany) ProtoMessage() {}
 
 func (x *DeleteMany) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[30]
+	mi := &file_index_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2717,7 +2882,7 @@ func (x *DeleteMany) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMany.ProtoReflect.Descriptor instead.
 func (*DeleteMany) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{30}
+	return file_index_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *DeleteMany) GetBucket() uint64 {
@@ -2750,7 +2915,7 @@ type ChangeMany struct {
 
 func (x *ChangeMany) Reset() {
 	*x = ChangeMany{}
-	mi := &file_index_proto_msgTypes[31]
+	mi := &file_index_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2762,7 +2927,7 @@ func (x *ChangeMany) String() string {
 func (*ChangeMany) ProtoMessage() {}
 
 func (x *ChangeMany) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[31]
+	mi := &file_index_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2775,7 +2940,7 @@ func (x *ChangeMany) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMany.ProtoReflect.Descriptor instead.
 func (*ChangeMany) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{31}
+	return file_index_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ChangeMany) GetBucket() uint64 {
@@ -2839,7 +3004,7 @@ type CreateUpload struct {
 
 func (x *CreateUpload) Reset() {
 	*x = CreateUpload{}
-	mi := &file_index_proto_msgTypes[32]
+	mi := &file_index_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2851,7 +3016,7 @@ func (x *CreateUpload) String() string {
 func (*CreateUpload) ProtoMessage() {}
 
 func (x *CreateUpload) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[32]
+	mi := &file_index_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2864,7 +3029,7 @@ func (x *CreateUpload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateUpload.ProtoReflect.Descriptor instead.
 func (*CreateUpload) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{32}
+	return file_index_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *CreateUpload) GetBucket() uint64 {
@@ -2913,7 +3078,7 @@ type PutPart struct {
 
 func (x *PutPart) Reset() {
 	*x = PutPart{}
-	mi := &file_index_proto_msgTypes[33]
+	mi := &file_index_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2925,7 +3090,7 @@ func (x *PutPart) String() string {
 func (*PutPart) ProtoMessage() {}
 
 func (x *PutPart) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[33]
+	mi := &file_index_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2938,7 +3103,7 @@ func (x *PutPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPart.ProtoReflect.Descriptor instead.
 func (*PutPart) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{33}
+	return file_index_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *PutPart) GetBucket() uint64 {
@@ -3021,13 +3186,14 @@ type CompleteUpload struct {
 	Random        uint64                 `protobuf:"fixed64,6,opt,name=random,proto3" json:"random,omitempty"`
 	Condition     *Condition             `protobuf:"bytes,8,opt,name=condition,proto3" json:"condition,omitempty"`
 	Limits        *Limits                `protobuf:"bytes,9,opt,name=limits,proto3" json:"limits,omitempty"`
+	ReplaceMeta   bool                   `protobuf:"varint,10,opt,name=replace_meta,json=replaceMeta,proto3" json:"replace_meta,omitempty"` // the version keeps record.meta, with the upload's envelope. Needs format 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CompleteUpload) Reset() {
 	*x = CompleteUpload{}
-	mi := &file_index_proto_msgTypes[34]
+	mi := &file_index_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3039,7 +3205,7 @@ func (x *CompleteUpload) String() string {
 func (*CompleteUpload) ProtoMessage() {}
 
 func (x *CompleteUpload) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[34]
+	mi := &file_index_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3052,7 +3218,7 @@ func (x *CompleteUpload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompleteUpload.ProtoReflect.Descriptor instead.
 func (*CompleteUpload) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{34}
+	return file_index_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CompleteUpload) GetBucket() uint64 {
@@ -3111,6 +3277,13 @@ func (x *CompleteUpload) GetLimits() *Limits {
 	return nil
 }
 
+func (x *CompleteUpload) GetReplaceMeta() bool {
+	if x != nil {
+		return x.ReplaceMeta
+	}
+	return false
+}
+
 type AbortUpload struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Bucket        uint64                 `protobuf:"varint,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
@@ -3122,7 +3295,7 @@ type AbortUpload struct {
 
 func (x *AbortUpload) Reset() {
 	*x = AbortUpload{}
-	mi := &file_index_proto_msgTypes[35]
+	mi := &file_index_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3134,7 +3307,7 @@ func (x *AbortUpload) String() string {
 func (*AbortUpload) ProtoMessage() {}
 
 func (x *AbortUpload) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[35]
+	mi := &file_index_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3147,7 +3320,7 @@ func (x *AbortUpload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortUpload.ProtoReflect.Descriptor instead.
 func (*AbortUpload) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{35}
+	return file_index_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AbortUpload) GetBucket() uint64 {
@@ -3180,7 +3353,7 @@ type SealBucket struct {
 
 func (x *SealBucket) Reset() {
 	*x = SealBucket{}
-	mi := &file_index_proto_msgTypes[36]
+	mi := &file_index_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3192,7 +3365,7 @@ func (x *SealBucket) String() string {
 func (*SealBucket) ProtoMessage() {}
 
 func (x *SealBucket) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[36]
+	mi := &file_index_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3205,7 +3378,7 @@ func (x *SealBucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealBucket.ProtoReflect.Descriptor instead.
 func (*SealBucket) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{36}
+	return file_index_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SealBucket) GetBucket() uint64 {
@@ -3225,7 +3398,7 @@ type ReleaseSome struct {
 
 func (x *ReleaseSome) Reset() {
 	*x = ReleaseSome{}
-	mi := &file_index_proto_msgTypes[37]
+	mi := &file_index_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3237,7 +3410,7 @@ func (x *ReleaseSome) String() string {
 func (*ReleaseSome) ProtoMessage() {}
 
 func (x *ReleaseSome) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[37]
+	mi := &file_index_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3250,7 +3423,7 @@ func (x *ReleaseSome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseSome.ProtoReflect.Descriptor instead.
 func (*ReleaseSome) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{37}
+	return file_index_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ReleaseSome) GetMax() uint32 {
@@ -3277,7 +3450,7 @@ type Address struct {
 
 func (x *Address) Reset() {
 	*x = Address{}
-	mi := &file_index_proto_msgTypes[38]
+	mi := &file_index_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3289,7 +3462,7 @@ func (x *Address) String() string {
 func (*Address) ProtoMessage() {}
 
 func (x *Address) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[38]
+	mi := &file_index_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3302,7 +3475,7 @@ func (x *Address) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Address.ProtoReflect.Descriptor instead.
 func (*Address) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{38}
+	return file_index_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Address) GetBucket() uint64 {
@@ -3329,7 +3502,7 @@ type Condemn struct {
 
 func (x *Condemn) Reset() {
 	*x = Condemn{}
-	mi := &file_index_proto_msgTypes[39]
+	mi := &file_index_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3341,7 +3514,7 @@ func (x *Condemn) String() string {
 func (*Condemn) ProtoMessage() {}
 
 func (x *Condemn) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[39]
+	mi := &file_index_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3354,7 +3527,7 @@ func (x *Condemn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Condemn.ProtoReflect.Descriptor instead.
 func (*Condemn) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{39}
+	return file_index_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Condemn) GetBlocks() []*Address {
@@ -3381,7 +3554,7 @@ type Deleted struct {
 
 func (x *Deleted) Reset() {
 	*x = Deleted{}
-	mi := &file_index_proto_msgTypes[40]
+	mi := &file_index_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3393,7 +3566,7 @@ func (x *Deleted) String() string {
 func (*Deleted) ProtoMessage() {}
 
 func (x *Deleted) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[40]
+	mi := &file_index_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3406,7 +3579,7 @@ func (x *Deleted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deleted.ProtoReflect.Descriptor instead.
 func (*Deleted) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{40}
+	return file_index_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Deleted) GetBlocks() []*Address {
@@ -3433,7 +3606,7 @@ type SetVersioning struct {
 
 func (x *SetVersioning) Reset() {
 	*x = SetVersioning{}
-	mi := &file_index_proto_msgTypes[41]
+	mi := &file_index_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3445,7 +3618,7 @@ func (x *SetVersioning) String() string {
 func (*SetVersioning) ProtoMessage() {}
 
 func (x *SetVersioning) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[41]
+	mi := &file_index_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3458,7 +3631,7 @@ func (x *SetVersioning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVersioning.ProtoReflect.Descriptor instead.
 func (*SetVersioning) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{41}
+	return file_index_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SetVersioning) GetBucket() uint64 {
@@ -3486,7 +3659,7 @@ type SetLockRule struct {
 
 func (x *SetLockRule) Reset() {
 	*x = SetLockRule{}
-	mi := &file_index_proto_msgTypes[42]
+	mi := &file_index_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3498,7 +3671,7 @@ func (x *SetLockRule) String() string {
 func (*SetLockRule) ProtoMessage() {}
 
 func (x *SetLockRule) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[42]
+	mi := &file_index_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3511,7 +3684,7 @@ func (x *SetLockRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLockRule.ProtoReflect.Descriptor instead.
 func (*SetLockRule) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{42}
+	return file_index_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SetLockRule) GetBucket() uint64 {
@@ -3547,7 +3720,7 @@ type SetTags struct {
 
 func (x *SetTags) Reset() {
 	*x = SetTags{}
-	mi := &file_index_proto_msgTypes[43]
+	mi := &file_index_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3559,7 +3732,7 @@ func (x *SetTags) String() string {
 func (*SetTags) ProtoMessage() {}
 
 func (x *SetTags) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[43]
+	mi := &file_index_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3572,7 +3745,7 @@ func (x *SetTags) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetTags.ProtoReflect.Descriptor instead.
 func (*SetTags) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{43}
+	return file_index_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SetTags) GetBucket() uint64 {
@@ -3615,7 +3788,7 @@ type SetACL struct {
 
 func (x *SetACL) Reset() {
 	*x = SetACL{}
-	mi := &file_index_proto_msgTypes[44]
+	mi := &file_index_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3627,7 +3800,7 @@ func (x *SetACL) String() string {
 func (*SetACL) ProtoMessage() {}
 
 func (x *SetACL) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[44]
+	mi := &file_index_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3640,7 +3813,7 @@ func (x *SetACL) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetACL.ProtoReflect.Descriptor instead.
 func (*SetACL) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{44}
+	return file_index_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SetACL) GetBucket() uint64 {
@@ -3686,7 +3859,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_index_proto_msgTypes[45]
+	mi := &file_index_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3698,7 +3871,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[45]
+	mi := &file_index_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3711,7 +3884,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{45}
+	return file_index_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SetRetention) GetBucket() uint64 {
@@ -3775,7 +3948,7 @@ type SetHold struct {
 
 func (x *SetHold) Reset() {
 	*x = SetHold{}
-	mi := &file_index_proto_msgTypes[46]
+	mi := &file_index_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3787,7 +3960,7 @@ func (x *SetHold) String() string {
 func (*SetHold) ProtoMessage() {}
 
 func (x *SetHold) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[46]
+	mi := &file_index_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3800,7 +3973,7 @@ func (x *SetHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHold.ProtoReflect.Descriptor instead.
 func (*SetHold) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{46}
+	return file_index_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SetHold) GetBucket() uint64 {
@@ -3848,7 +4021,7 @@ type Expiry struct {
 
 func (x *Expiry) Reset() {
 	*x = Expiry{}
-	mi := &file_index_proto_msgTypes[47]
+	mi := &file_index_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3860,7 +4033,7 @@ func (x *Expiry) String() string {
 func (*Expiry) ProtoMessage() {}
 
 func (x *Expiry) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[47]
+	mi := &file_index_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3873,7 +4046,7 @@ func (x *Expiry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expiry.ProtoReflect.Descriptor instead.
 func (*Expiry) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{47}
+	return file_index_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Expiry) GetKey() []byte {
@@ -3944,7 +4117,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_index_proto_msgTypes[48]
+	mi := &file_index_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3956,7 +4129,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[48]
+	mi := &file_index_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3969,7 +4142,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{48}
+	return file_index_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Expire) GetBucket() uint64 {
@@ -4010,7 +4183,7 @@ type SetNotification struct {
 
 func (x *SetNotification) Reset() {
 	*x = SetNotification{}
-	mi := &file_index_proto_msgTypes[49]
+	mi := &file_index_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4022,7 +4195,7 @@ func (x *SetNotification) String() string {
 func (*SetNotification) ProtoMessage() {}
 
 func (x *SetNotification) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[49]
+	mi := &file_index_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4035,7 +4208,7 @@ func (x *SetNotification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotification.ProtoReflect.Descriptor instead.
 func (*SetNotification) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{49}
+	return file_index_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SetNotification) GetBucket() uint64 {
@@ -4064,7 +4237,7 @@ type Delivered struct {
 
 func (x *Delivered) Reset() {
 	*x = Delivered{}
-	mi := &file_index_proto_msgTypes[50]
+	mi := &file_index_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4076,7 +4249,7 @@ func (x *Delivered) String() string {
 func (*Delivered) ProtoMessage() {}
 
 func (x *Delivered) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[50]
+	mi := &file_index_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4089,7 +4262,7 @@ func (x *Delivered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivered.ProtoReflect.Descriptor instead.
 func (*Delivered) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{50}
+	return file_index_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Delivered) GetBucket() uint64 {
@@ -4134,7 +4307,7 @@ type BeginImport struct {
 
 func (x *BeginImport) Reset() {
 	*x = BeginImport{}
-	mi := &file_index_proto_msgTypes[51]
+	mi := &file_index_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4146,7 +4319,7 @@ func (x *BeginImport) String() string {
 func (*BeginImport) ProtoMessage() {}
 
 func (x *BeginImport) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[51]
+	mi := &file_index_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4159,7 +4332,7 @@ func (x *BeginImport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginImport.ProtoReflect.Descriptor instead.
 func (*BeginImport) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{51}
+	return file_index_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *BeginImport) GetBucket() uint64 {
@@ -4208,7 +4381,7 @@ type ImportFolders struct {
 
 func (x *ImportFolders) Reset() {
 	*x = ImportFolders{}
-	mi := &file_index_proto_msgTypes[52]
+	mi := &file_index_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4220,7 +4393,7 @@ func (x *ImportFolders) String() string {
 func (*ImportFolders) ProtoMessage() {}
 
 func (x *ImportFolders) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[52]
+	mi := &file_index_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4233,7 +4406,7 @@ func (x *ImportFolders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportFolders.ProtoReflect.Descriptor instead.
 func (*ImportFolders) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{52}
+	return file_index_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ImportFolders) GetBucket() uint64 {
@@ -4262,7 +4435,7 @@ type ConvertToTree struct {
 
 func (x *ConvertToTree) Reset() {
 	*x = ConvertToTree{}
-	mi := &file_index_proto_msgTypes[53]
+	mi := &file_index_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4274,7 +4447,7 @@ func (x *ConvertToTree) String() string {
 func (*ConvertToTree) ProtoMessage() {}
 
 func (x *ConvertToTree) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[53]
+	mi := &file_index_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4287,7 +4460,7 @@ func (x *ConvertToTree) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConvertToTree.ProtoReflect.Descriptor instead.
 func (*ConvertToTree) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{53}
+	return file_index_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ConvertToTree) GetBucket() uint64 {
@@ -4324,7 +4497,7 @@ type Stamp struct {
 
 func (x *Stamp) Reset() {
 	*x = Stamp{}
-	mi := &file_index_proto_msgTypes[54]
+	mi := &file_index_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4336,7 +4509,7 @@ func (x *Stamp) String() string {
 func (*Stamp) ProtoMessage() {}
 
 func (x *Stamp) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[54]
+	mi := &file_index_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4349,7 +4522,7 @@ func (x *Stamp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stamp.ProtoReflect.Descriptor instead.
 func (*Stamp) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{54}
+	return file_index_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Stamp) GetTime() int64 {
@@ -4398,7 +4571,7 @@ type Move struct {
 
 func (x *Move) Reset() {
 	*x = Move{}
-	mi := &file_index_proto_msgTypes[55]
+	mi := &file_index_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4410,7 +4583,7 @@ func (x *Move) String() string {
 func (*Move) ProtoMessage() {}
 
 func (x *Move) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[55]
+	mi := &file_index_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4423,7 +4596,7 @@ func (x *Move) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Move.ProtoReflect.Descriptor instead.
 func (*Move) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{55}
+	return file_index_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Move) GetBucket() uint64 {
@@ -4502,7 +4675,7 @@ type DeleteFolder struct {
 
 func (x *DeleteFolder) Reset() {
 	*x = DeleteFolder{}
-	mi := &file_index_proto_msgTypes[56]
+	mi := &file_index_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4514,7 +4687,7 @@ func (x *DeleteFolder) String() string {
 func (*DeleteFolder) ProtoMessage() {}
 
 func (x *DeleteFolder) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[56]
+	mi := &file_index_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4527,7 +4700,7 @@ func (x *DeleteFolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFolder.ProtoReflect.Descriptor instead.
 func (*DeleteFolder) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{56}
+	return file_index_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *DeleteFolder) GetBucket() uint64 {
@@ -4573,7 +4746,7 @@ type Undelete struct {
 
 func (x *Undelete) Reset() {
 	*x = Undelete{}
-	mi := &file_index_proto_msgTypes[57]
+	mi := &file_index_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4585,7 +4758,7 @@ func (x *Undelete) String() string {
 func (*Undelete) ProtoMessage() {}
 
 func (x *Undelete) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[57]
+	mi := &file_index_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4598,7 +4771,7 @@ func (x *Undelete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Undelete.ProtoReflect.Descriptor instead.
 func (*Undelete) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{57}
+	return file_index_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Undelete) GetBucket() uint64 {
@@ -4655,7 +4828,7 @@ type Import struct {
 
 func (x *Import) Reset() {
 	*x = Import{}
-	mi := &file_index_proto_msgTypes[58]
+	mi := &file_index_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4667,7 +4840,7 @@ func (x *Import) String() string {
 func (*Import) ProtoMessage() {}
 
 func (x *Import) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[58]
+	mi := &file_index_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4680,7 +4853,7 @@ func (x *Import) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Import.ProtoReflect.Descriptor instead.
 func (*Import) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{58}
+	return file_index_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Import) GetBucket() uint64 {
@@ -4724,7 +4897,7 @@ type Imported struct {
 
 func (x *Imported) Reset() {
 	*x = Imported{}
-	mi := &file_index_proto_msgTypes[59]
+	mi := &file_index_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4736,7 +4909,7 @@ func (x *Imported) String() string {
 func (*Imported) ProtoMessage() {}
 
 func (x *Imported) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[59]
+	mi := &file_index_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4749,7 +4922,7 @@ func (x *Imported) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Imported.ProtoReflect.Descriptor instead.
 func (*Imported) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{59}
+	return file_index_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Imported) GetKey() []byte {
@@ -4796,7 +4969,7 @@ type FileLock struct {
 
 func (x *FileLock) Reset() {
 	*x = FileLock{}
-	mi := &file_index_proto_msgTypes[60]
+	mi := &file_index_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4808,7 +4981,7 @@ func (x *FileLock) String() string {
 func (*FileLock) ProtoMessage() {}
 
 func (x *FileLock) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[60]
+	mi := &file_index_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4821,7 +4994,7 @@ func (x *FileLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileLock.ProtoReflect.Descriptor instead.
 func (*FileLock) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{60}
+	return file_index_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *FileLock) GetToken() []byte {
@@ -4885,7 +5058,7 @@ type LockFile struct {
 
 func (x *LockFile) Reset() {
 	*x = LockFile{}
-	mi := &file_index_proto_msgTypes[61]
+	mi := &file_index_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4897,7 +5070,7 @@ func (x *LockFile) String() string {
 func (*LockFile) ProtoMessage() {}
 
 func (x *LockFile) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[61]
+	mi := &file_index_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4910,7 +5083,7 @@ func (x *LockFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockFile.ProtoReflect.Descriptor instead.
 func (*LockFile) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{61}
+	return file_index_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *LockFile) GetBucket() uint64 {
@@ -4951,7 +5124,7 @@ type UnlockFiles struct {
 
 func (x *UnlockFiles) Reset() {
 	*x = UnlockFiles{}
-	mi := &file_index_proto_msgTypes[62]
+	mi := &file_index_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4963,7 +5136,7 @@ func (x *UnlockFiles) String() string {
 func (*UnlockFiles) ProtoMessage() {}
 
 func (x *UnlockFiles) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[62]
+	mi := &file_index_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4976,7 +5149,7 @@ func (x *UnlockFiles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlockFiles.ProtoReflect.Descriptor instead.
 func (*UnlockFiles) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{62}
+	return file_index_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *UnlockFiles) GetBucket() uint64 {
@@ -5008,7 +5181,7 @@ type SetProperties struct {
 
 func (x *SetProperties) Reset() {
 	*x = SetProperties{}
-	mi := &file_index_proto_msgTypes[63]
+	mi := &file_index_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5020,7 +5193,7 @@ func (x *SetProperties) String() string {
 func (*SetProperties) ProtoMessage() {}
 
 func (x *SetProperties) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[63]
+	mi := &file_index_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5033,7 +5206,7 @@ func (x *SetProperties) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetProperties.ProtoReflect.Descriptor instead.
 func (*SetProperties) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{63}
+	return file_index_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *SetProperties) GetBucket() uint64 {
@@ -5096,7 +5269,7 @@ type Rewrap struct {
 
 func (x *Rewrap) Reset() {
 	*x = Rewrap{}
-	mi := &file_index_proto_msgTypes[64]
+	mi := &file_index_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5108,7 +5281,7 @@ func (x *Rewrap) String() string {
 func (*Rewrap) ProtoMessage() {}
 
 func (x *Rewrap) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[64]
+	mi := &file_index_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5121,7 +5294,7 @@ func (x *Rewrap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rewrap.ProtoReflect.Descriptor instead.
 func (*Rewrap) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{64}
+	return file_index_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Rewrap) GetBucket() uint64 {
@@ -5151,7 +5324,7 @@ type NewEnvelope struct {
 
 func (x *NewEnvelope) Reset() {
 	*x = NewEnvelope{}
-	mi := &file_index_proto_msgTypes[65]
+	mi := &file_index_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5163,7 +5336,7 @@ func (x *NewEnvelope) String() string {
 func (*NewEnvelope) ProtoMessage() {}
 
 func (x *NewEnvelope) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[65]
+	mi := &file_index_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5176,7 +5349,7 @@ func (x *NewEnvelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewEnvelope.ProtoReflect.Descriptor instead.
 func (*NewEnvelope) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{65}
+	return file_index_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *NewEnvelope) GetKey() []byte {
@@ -5264,7 +5437,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_index_proto_msgTypes[66]
+	mi := &file_index_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5276,7 +5449,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[66]
+	mi := &file_index_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5289,7 +5462,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{66}
+	return file_index_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Command) GetOrigin() *Origin {
@@ -5869,7 +6042,7 @@ type ModelCommand struct {
 
 func (x *ModelCommand) Reset() {
 	*x = ModelCommand{}
-	mi := &file_index_proto_msgTypes[67]
+	mi := &file_index_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5881,7 +6054,7 @@ func (x *ModelCommand) String() string {
 func (*ModelCommand) ProtoMessage() {}
 
 func (x *ModelCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[67]
+	mi := &file_index_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5894,7 +6067,7 @@ func (x *ModelCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ModelCommand.ProtoReflect.Descriptor instead.
 func (*ModelCommand) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{67}
+	return file_index_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ModelCommand) GetModel() uint32 {
@@ -5927,7 +6100,7 @@ type Fence struct {
 
 func (x *Fence) Reset() {
 	*x = Fence{}
-	mi := &file_index_proto_msgTypes[68]
+	mi := &file_index_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5939,7 +6112,7 @@ func (x *Fence) String() string {
 func (*Fence) ProtoMessage() {}
 
 func (x *Fence) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[68]
+	mi := &file_index_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5952,7 +6125,7 @@ func (x *Fence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fence.ProtoReflect.Descriptor instead.
 func (*Fence) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{68}
+	return file_index_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Fence) GetRevision() uint64 {
@@ -5971,7 +6144,7 @@ type RequireLayout struct {
 
 func (x *RequireLayout) Reset() {
 	*x = RequireLayout{}
-	mi := &file_index_proto_msgTypes[69]
+	mi := &file_index_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5983,7 +6156,7 @@ func (x *RequireLayout) String() string {
 func (*RequireLayout) ProtoMessage() {}
 
 func (x *RequireLayout) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[69]
+	mi := &file_index_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5996,7 +6169,7 @@ func (x *RequireLayout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequireLayout.ProtoReflect.Descriptor instead.
 func (*RequireLayout) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{69}
+	return file_index_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *RequireLayout) GetLayout() uint64 {
@@ -6026,7 +6199,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_index_proto_msgTypes[70]
+	mi := &file_index_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6038,7 +6211,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[70]
+	mi := &file_index_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6051,7 +6224,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{70}
+	return file_index_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Result) GetCode() uint32 {
@@ -6148,7 +6321,7 @@ type Sequence struct {
 
 func (x *Sequence) Reset() {
 	*x = Sequence{}
-	mi := &file_index_proto_msgTypes[71]
+	mi := &file_index_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6160,7 +6333,7 @@ func (x *Sequence) String() string {
 func (*Sequence) ProtoMessage() {}
 
 func (x *Sequence) ProtoReflect() protoreflect.Message {
-	mi := &file_index_proto_msgTypes[71]
+	mi := &file_index_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6173,7 +6346,7 @@ func (x *Sequence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sequence.ProtoReflect.Descriptor instead.
 func (*Sequence) Descriptor() ([]byte, []int) {
-	return file_index_proto_rawDescGZIP(), []int{71}
+	return file_index_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Sequence) GetSteps() []*Command {
@@ -6197,7 +6370,7 @@ const file_index_proto_rawDesc = "" +
 	"\awaiting\x18\x06 \x01(\x04R\awaiting\x12\x12\n" +
 	"\x04lost\x18\a \x01(\x04R\x04lost\x12\x14\n" +
 	"\x05fence\x18\x14 \x01(\x04R\x05fence\x12\x16\n" +
-	"\x06layout\x18\x15 \x01(\x04R\x06layout\"\xad\x03\n" +
+	"\x06layout\x18\x15 \x01(\x04R\x06layout\"\xd2\x03\n" +
 	"\x06Bucket\x12\x19\n" +
 	"\bnext_seq\x18\x01 \x01(\x04R\anextSeq\x12\x18\n" +
 	"\aobjects\x18\x02 \x01(\x03R\aobjects\x12\x1a\n" +
@@ -6217,12 +6390,29 @@ const file_index_proto_rawDesc = "" +
 	"item_bytes\x18\f \x01(\x03R\titemBytes\x12\x1d\n" +
 	"\n" +
 	"file_locks\x18\r \x01(\x03R\tfileLocks\x12+\n" +
-	"\x04tree\x18\x0e \x01(\v2\x17.grange.index.TreeStateR\x04tree\"Z\n" +
+	"\x04tree\x18\x0e \x01(\v2\x17.grange.index.TreeStateR\x04tree\x12#\n" +
+	"\rhistory_bytes\x18\x0f \x01(\x03R\fhistoryBytes\"\xcb\x01\n" +
 	"\tTreeState\x12\x14\n" +
 	"\x05stage\x18\x01 \x01(\rR\x05stage\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\fR\x06cursor\x12\x1f\n" +
 	"\vlast_number\x18\x03 \x01(\x04R\n" +
-	"lastNumber\"\x86\x02\n" +
+	"lastNumber\x12'\n" +
+	"\x0fjournal_dropped\x18\x04 \x01(\x04R\x0ejournalDropped\x12!\n" +
+	"\fjournal_last\x18\x05 \x01(\x04R\vjournalLast\x12#\n" +
+	"\rjournal_start\x18\x06 \x01(\x03R\fjournalStart\"\x98\x02\n" +
+	"\fJournalEntry\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\rR\x04kind\x12\x12\n" +
+	"\x04node\x18\x02 \x01(\x04R\x04node\x12\x1b\n" +
+	"\tis_folder\x18\x03 \x01(\bR\bisFolder\x12\x12\n" +
+	"\x04time\x18\x04 \x01(\x03R\x04time\x12\x16\n" +
+	"\x06author\x18\x05 \x01(\fR\x06author\x12\x12\n" +
+	"\x04path\x18\x06 \x01(\fR\x04path\x12\x12\n" +
+	"\x04from\x18\a \x01(\fR\x04from\x12#\n" +
+	"\rprevious_etag\x18\b \x01(\fR\fpreviousEtag\x12\x16\n" +
+	"\x06number\x18\t \x01(\x04R\x06number\x12\x1a\n" +
+	"\bdeletion\x18\n" +
+	" \x01(\x04R\bdeletion\x12\x16\n" +
+	"\x06inside\x18\v \x01(\fR\x06inside\"\x86\x02\n" +
 	"\x06Folder\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\x04R\x06parent\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12\x0e\n" +
@@ -6406,10 +6596,11 @@ const file_index_proto_rawDesc = "" +
 	"\rif_none_match\x18\x02 \x03(\fR\vifNoneMatch\x12\x1f\n" +
 	"\vlock_tokens\x18\x03 \x03(\fR\n" +
 	"lockTokens\x12\x15\n" +
-	"\x06if_seq\x18\x04 \x01(\x04R\x05ifSeq\"8\n" +
+	"\x06if_seq\x18\x04 \x01(\x04R\x05ifSeq\"[\n" +
 	"\x06Limits\x12\x14\n" +
 	"\x05bytes\x18\x01 \x01(\x03R\x05bytes\x12\x18\n" +
-	"\aobjects\x18\x02 \x01(\x03R\aobjects\"\xd7\x02\n" +
+	"\aobjects\x18\x02 \x01(\x03R\aobjects\x12!\n" +
+	"\ffree_history\x18\x03 \x01(\x03R\vfreeHistory\"\xd7\x02\n" +
 	"\x03Put\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12,\n" +
@@ -6464,7 +6655,7 @@ const file_index_proto_rawDesc = "" +
 	"\x06copied\x18\b \x01(\bR\x06copied\x12,\n" +
 	"\x06limits\x18\t \x01(\v2\x14.grange.index.LimitsR\x06limits\x12\x16\n" +
 	"\x06layout\x18\n" +
-	" \x01(\x04R\x06layout\"\xb0\x02\n" +
+	" \x01(\x04R\x06layout\"\xd3\x02\n" +
 	"\x0eCompleteUpload\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x16\n" +
@@ -6473,7 +6664,9 @@ const file_index_proto_rawDesc = "" +
 	"\x05parts\x18\x05 \x03(\v2\x15.grange.index.PartRefR\x05parts\x12\x16\n" +
 	"\x06random\x18\x06 \x01(\x06R\x06random\x125\n" +
 	"\tcondition\x18\b \x01(\v2\x17.grange.index.ConditionR\tcondition\x12,\n" +
-	"\x06limits\x18\t \x01(\v2\x14.grange.index.LimitsR\x06limitsJ\x04\b\a\x10\b\"O\n" +
+	"\x06limits\x18\t \x01(\v2\x14.grange.index.LimitsR\x06limits\x12!\n" +
+	"\freplace_meta\x18\n" +
+	" \x01(\bR\vreplaceMetaJ\x04\b\a\x10\b\"O\n" +
 	"\vAbortUpload\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x16\n" +
@@ -6724,183 +6917,184 @@ func file_index_proto_rawDescGZIP() []byte {
 }
 
 var file_index_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_index_proto_msgTypes = make([]protoimpl.MessageInfo, 72)
+var file_index_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
 var file_index_proto_goTypes = []any{
 	(Release_Kind)(0),        // 0: grange.index.Release.Kind
 	(*Machine)(nil),          // 1: grange.index.Machine
 	(*Bucket)(nil),           // 2: grange.index.Bucket
 	(*TreeState)(nil),        // 3: grange.index.TreeState
-	(*Folder)(nil),           // 4: grange.index.Folder
-	(*Node)(nil),             // 5: grange.index.Node
-	(*Deletion)(nil),         // 6: grange.index.Deletion
-	(*Notification)(nil),     // 7: grange.index.Notification
-	(*NotificationRule)(nil), // 8: grange.index.NotificationRule
-	(*Outbox)(nil),           // 9: grange.index.Outbox
-	(*Event)(nil),            // 10: grange.index.Event
-	(*Origin)(nil),           // 11: grange.index.Origin
-	(*LockRule)(nil),         // 12: grange.index.LockRule
-	(*Lock)(nil),             // 13: grange.index.Lock
-	(*Checksum)(nil),         // 14: grange.index.Checksum
-	(*Record)(nil),           // 15: grange.index.Record
-	(*Pair)(nil),             // 16: grange.index.Pair
-	(*Meta)(nil),             // 17: grange.index.Meta
-	(*Extent)(nil),           // 18: grange.index.Extent
-	(*PartRef)(nil),          // 19: grange.index.PartRef
-	(*Payload)(nil),          // 20: grange.index.Payload
-	(*Run)(nil),              // 21: grange.index.Run
-	(*Upload)(nil),           // 22: grange.index.Upload
-	(*Part)(nil),             // 23: grange.index.Part
-	(*Reference)(nil),        // 24: grange.index.Reference
-	(*Garbage)(nil),          // 25: grange.index.Garbage
-	(*Release)(nil),          // 26: grange.index.Release
-	(*Condition)(nil),        // 27: grange.index.Condition
-	(*Limits)(nil),           // 28: grange.index.Limits
-	(*Put)(nil),              // 29: grange.index.Put
-	(*Delete)(nil),           // 30: grange.index.Delete
-	(*DeleteMany)(nil),       // 31: grange.index.DeleteMany
-	(*ChangeMany)(nil),       // 32: grange.index.ChangeMany
-	(*CreateUpload)(nil),     // 33: grange.index.CreateUpload
-	(*PutPart)(nil),          // 34: grange.index.PutPart
-	(*CompleteUpload)(nil),   // 35: grange.index.CompleteUpload
-	(*AbortUpload)(nil),      // 36: grange.index.AbortUpload
-	(*SealBucket)(nil),       // 37: grange.index.SealBucket
-	(*ReleaseSome)(nil),      // 38: grange.index.ReleaseSome
-	(*Address)(nil),          // 39: grange.index.Address
-	(*Condemn)(nil),          // 40: grange.index.Condemn
-	(*Deleted)(nil),          // 41: grange.index.Deleted
-	(*SetVersioning)(nil),    // 42: grange.index.SetVersioning
-	(*SetLockRule)(nil),      // 43: grange.index.SetLockRule
-	(*SetTags)(nil),          // 44: grange.index.SetTags
-	(*SetACL)(nil),           // 45: grange.index.SetACL
-	(*SetRetention)(nil),     // 46: grange.index.SetRetention
-	(*SetHold)(nil),          // 47: grange.index.SetHold
-	(*Expiry)(nil),           // 48: grange.index.Expiry
-	(*Expire)(nil),           // 49: grange.index.Expire
-	(*SetNotification)(nil),  // 50: grange.index.SetNotification
-	(*Delivered)(nil),        // 51: grange.index.Delivered
-	(*BeginImport)(nil),      // 52: grange.index.BeginImport
-	(*ImportFolders)(nil),    // 53: grange.index.ImportFolders
-	(*ConvertToTree)(nil),    // 54: grange.index.ConvertToTree
-	(*Stamp)(nil),            // 55: grange.index.Stamp
-	(*Move)(nil),             // 56: grange.index.Move
-	(*DeleteFolder)(nil),     // 57: grange.index.DeleteFolder
-	(*Undelete)(nil),         // 58: grange.index.Undelete
-	(*Import)(nil),           // 59: grange.index.Import
-	(*Imported)(nil),         // 60: grange.index.Imported
-	(*FileLock)(nil),         // 61: grange.index.FileLock
-	(*LockFile)(nil),         // 62: grange.index.LockFile
-	(*UnlockFiles)(nil),      // 63: grange.index.UnlockFiles
-	(*SetProperties)(nil),    // 64: grange.index.SetProperties
-	(*Rewrap)(nil),           // 65: grange.index.Rewrap
-	(*NewEnvelope)(nil),      // 66: grange.index.NewEnvelope
-	(*Command)(nil),          // 67: grange.index.Command
-	(*ModelCommand)(nil),     // 68: grange.index.ModelCommand
-	(*Fence)(nil),            // 69: grange.index.Fence
-	(*RequireLayout)(nil),    // 70: grange.index.RequireLayout
-	(*Result)(nil),           // 71: grange.index.Result
-	(*Sequence)(nil),         // 72: grange.index.Sequence
+	(*JournalEntry)(nil),     // 4: grange.index.JournalEntry
+	(*Folder)(nil),           // 5: grange.index.Folder
+	(*Node)(nil),             // 6: grange.index.Node
+	(*Deletion)(nil),         // 7: grange.index.Deletion
+	(*Notification)(nil),     // 8: grange.index.Notification
+	(*NotificationRule)(nil), // 9: grange.index.NotificationRule
+	(*Outbox)(nil),           // 10: grange.index.Outbox
+	(*Event)(nil),            // 11: grange.index.Event
+	(*Origin)(nil),           // 12: grange.index.Origin
+	(*LockRule)(nil),         // 13: grange.index.LockRule
+	(*Lock)(nil),             // 14: grange.index.Lock
+	(*Checksum)(nil),         // 15: grange.index.Checksum
+	(*Record)(nil),           // 16: grange.index.Record
+	(*Pair)(nil),             // 17: grange.index.Pair
+	(*Meta)(nil),             // 18: grange.index.Meta
+	(*Extent)(nil),           // 19: grange.index.Extent
+	(*PartRef)(nil),          // 20: grange.index.PartRef
+	(*Payload)(nil),          // 21: grange.index.Payload
+	(*Run)(nil),              // 22: grange.index.Run
+	(*Upload)(nil),           // 23: grange.index.Upload
+	(*Part)(nil),             // 24: grange.index.Part
+	(*Reference)(nil),        // 25: grange.index.Reference
+	(*Garbage)(nil),          // 26: grange.index.Garbage
+	(*Release)(nil),          // 27: grange.index.Release
+	(*Condition)(nil),        // 28: grange.index.Condition
+	(*Limits)(nil),           // 29: grange.index.Limits
+	(*Put)(nil),              // 30: grange.index.Put
+	(*Delete)(nil),           // 31: grange.index.Delete
+	(*DeleteMany)(nil),       // 32: grange.index.DeleteMany
+	(*ChangeMany)(nil),       // 33: grange.index.ChangeMany
+	(*CreateUpload)(nil),     // 34: grange.index.CreateUpload
+	(*PutPart)(nil),          // 35: grange.index.PutPart
+	(*CompleteUpload)(nil),   // 36: grange.index.CompleteUpload
+	(*AbortUpload)(nil),      // 37: grange.index.AbortUpload
+	(*SealBucket)(nil),       // 38: grange.index.SealBucket
+	(*ReleaseSome)(nil),      // 39: grange.index.ReleaseSome
+	(*Address)(nil),          // 40: grange.index.Address
+	(*Condemn)(nil),          // 41: grange.index.Condemn
+	(*Deleted)(nil),          // 42: grange.index.Deleted
+	(*SetVersioning)(nil),    // 43: grange.index.SetVersioning
+	(*SetLockRule)(nil),      // 44: grange.index.SetLockRule
+	(*SetTags)(nil),          // 45: grange.index.SetTags
+	(*SetACL)(nil),           // 46: grange.index.SetACL
+	(*SetRetention)(nil),     // 47: grange.index.SetRetention
+	(*SetHold)(nil),          // 48: grange.index.SetHold
+	(*Expiry)(nil),           // 49: grange.index.Expiry
+	(*Expire)(nil),           // 50: grange.index.Expire
+	(*SetNotification)(nil),  // 51: grange.index.SetNotification
+	(*Delivered)(nil),        // 52: grange.index.Delivered
+	(*BeginImport)(nil),      // 53: grange.index.BeginImport
+	(*ImportFolders)(nil),    // 54: grange.index.ImportFolders
+	(*ConvertToTree)(nil),    // 55: grange.index.ConvertToTree
+	(*Stamp)(nil),            // 56: grange.index.Stamp
+	(*Move)(nil),             // 57: grange.index.Move
+	(*DeleteFolder)(nil),     // 58: grange.index.DeleteFolder
+	(*Undelete)(nil),         // 59: grange.index.Undelete
+	(*Import)(nil),           // 60: grange.index.Import
+	(*Imported)(nil),         // 61: grange.index.Imported
+	(*FileLock)(nil),         // 62: grange.index.FileLock
+	(*LockFile)(nil),         // 63: grange.index.LockFile
+	(*UnlockFiles)(nil),      // 64: grange.index.UnlockFiles
+	(*SetProperties)(nil),    // 65: grange.index.SetProperties
+	(*Rewrap)(nil),           // 66: grange.index.Rewrap
+	(*NewEnvelope)(nil),      // 67: grange.index.NewEnvelope
+	(*Command)(nil),          // 68: grange.index.Command
+	(*ModelCommand)(nil),     // 69: grange.index.ModelCommand
+	(*Fence)(nil),            // 70: grange.index.Fence
+	(*RequireLayout)(nil),    // 71: grange.index.RequireLayout
+	(*Result)(nil),           // 72: grange.index.Result
+	(*Sequence)(nil),         // 73: grange.index.Sequence
 }
 var file_index_proto_depIdxs = []int32{
-	12,  // 0: grange.index.Bucket.lock:type_name -> grange.index.LockRule
+	13,  // 0: grange.index.Bucket.lock:type_name -> grange.index.LockRule
 	3,   // 1: grange.index.Bucket.tree:type_name -> grange.index.TreeState
-	15,  // 2: grange.index.Folder.deletion:type_name -> grange.index.Record
-	8,   // 3: grange.index.Notification.rules:type_name -> grange.index.NotificationRule
-	11,  // 4: grange.index.Event.origin:type_name -> grange.index.Origin
-	14,  // 5: grange.index.Record.checksum:type_name -> grange.index.Checksum
-	13,  // 6: grange.index.Record.lock:type_name -> grange.index.Lock
-	16,  // 7: grange.index.Meta.headers:type_name -> grange.index.Pair
-	16,  // 8: grange.index.Meta.user:type_name -> grange.index.Pair
-	16,  // 9: grange.index.Meta.tags:type_name -> grange.index.Pair
-	16,  // 10: grange.index.Meta.properties:type_name -> grange.index.Pair
-	14,  // 11: grange.index.PartRef.checksum:type_name -> grange.index.Checksum
-	18,  // 12: grange.index.Payload.extents:type_name -> grange.index.Extent
-	19,  // 13: grange.index.Payload.parts:type_name -> grange.index.PartRef
-	21,  // 14: grange.index.Payload.runs:type_name -> grange.index.Run
-	13,  // 15: grange.index.Upload.lock:type_name -> grange.index.Lock
-	14,  // 16: grange.index.Part.checksum:type_name -> grange.index.Checksum
+	16,  // 2: grange.index.Folder.deletion:type_name -> grange.index.Record
+	9,   // 3: grange.index.Notification.rules:type_name -> grange.index.NotificationRule
+	12,  // 4: grange.index.Event.origin:type_name -> grange.index.Origin
+	15,  // 5: grange.index.Record.checksum:type_name -> grange.index.Checksum
+	14,  // 6: grange.index.Record.lock:type_name -> grange.index.Lock
+	17,  // 7: grange.index.Meta.headers:type_name -> grange.index.Pair
+	17,  // 8: grange.index.Meta.user:type_name -> grange.index.Pair
+	17,  // 9: grange.index.Meta.tags:type_name -> grange.index.Pair
+	17,  // 10: grange.index.Meta.properties:type_name -> grange.index.Pair
+	15,  // 11: grange.index.PartRef.checksum:type_name -> grange.index.Checksum
+	19,  // 12: grange.index.Payload.extents:type_name -> grange.index.Extent
+	20,  // 13: grange.index.Payload.parts:type_name -> grange.index.PartRef
+	22,  // 14: grange.index.Payload.runs:type_name -> grange.index.Run
+	14,  // 15: grange.index.Upload.lock:type_name -> grange.index.Lock
+	15,  // 16: grange.index.Part.checksum:type_name -> grange.index.Checksum
 	0,   // 17: grange.index.Release.kind:type_name -> grange.index.Release.Kind
-	15,  // 18: grange.index.Put.record:type_name -> grange.index.Record
-	20,  // 19: grange.index.Put.payload:type_name -> grange.index.Payload
-	27,  // 20: grange.index.Put.condition:type_name -> grange.index.Condition
-	28,  // 21: grange.index.Put.limits:type_name -> grange.index.Limits
-	27,  // 22: grange.index.Delete.condition:type_name -> grange.index.Condition
-	30,  // 23: grange.index.DeleteMany.deletes:type_name -> grange.index.Delete
-	29,  // 24: grange.index.ChangeMany.puts:type_name -> grange.index.Put
-	30,  // 25: grange.index.ChangeMany.deletes:type_name -> grange.index.Delete
-	28,  // 26: grange.index.ChangeMany.limits:type_name -> grange.index.Limits
-	22,  // 27: grange.index.CreateUpload.upload:type_name -> grange.index.Upload
-	23,  // 28: grange.index.PutPart.part:type_name -> grange.index.Part
-	20,  // 29: grange.index.PutPart.payload:type_name -> grange.index.Payload
-	28,  // 30: grange.index.PutPart.limits:type_name -> grange.index.Limits
-	15,  // 31: grange.index.CompleteUpload.record:type_name -> grange.index.Record
-	19,  // 32: grange.index.CompleteUpload.parts:type_name -> grange.index.PartRef
-	27,  // 33: grange.index.CompleteUpload.condition:type_name -> grange.index.Condition
-	28,  // 34: grange.index.CompleteUpload.limits:type_name -> grange.index.Limits
-	39,  // 35: grange.index.Condemn.blocks:type_name -> grange.index.Address
-	39,  // 36: grange.index.Deleted.blocks:type_name -> grange.index.Address
-	12,  // 37: grange.index.SetLockRule.rule:type_name -> grange.index.LockRule
-	16,  // 38: grange.index.SetTags.tags:type_name -> grange.index.Pair
-	16,  // 39: grange.index.Expiry.tags:type_name -> grange.index.Pair
-	48,  // 40: grange.index.Expire.expiries:type_name -> grange.index.Expiry
-	7,   // 41: grange.index.SetNotification.notification:type_name -> grange.index.Notification
-	12,  // 42: grange.index.BeginImport.lock:type_name -> grange.index.LockRule
-	4,   // 43: grange.index.ImportFolders.folders:type_name -> grange.index.Folder
-	27,  // 44: grange.index.Move.source:type_name -> grange.index.Condition
-	27,  // 45: grange.index.Move.target:type_name -> grange.index.Condition
-	55,  // 46: grange.index.Move.stamp:type_name -> grange.index.Stamp
-	55,  // 47: grange.index.DeleteFolder.stamp:type_name -> grange.index.Stamp
-	55,  // 48: grange.index.Undelete.stamp:type_name -> grange.index.Stamp
-	60,  // 49: grange.index.Import.versions:type_name -> grange.index.Imported
-	15,  // 50: grange.index.Imported.record:type_name -> grange.index.Record
-	20,  // 51: grange.index.Imported.payload:type_name -> grange.index.Payload
-	61,  // 52: grange.index.LockFile.lock:type_name -> grange.index.FileLock
-	16,  // 53: grange.index.SetProperties.user:type_name -> grange.index.Pair
-	16,  // 54: grange.index.SetProperties.properties:type_name -> grange.index.Pair
-	27,  // 55: grange.index.SetProperties.condition:type_name -> grange.index.Condition
-	28,  // 56: grange.index.SetProperties.limits:type_name -> grange.index.Limits
-	66,  // 57: grange.index.Rewrap.envelopes:type_name -> grange.index.NewEnvelope
-	11,  // 58: grange.index.Command.origin:type_name -> grange.index.Origin
-	29,  // 59: grange.index.Command.put:type_name -> grange.index.Put
-	30,  // 60: grange.index.Command.delete:type_name -> grange.index.Delete
-	31,  // 61: grange.index.Command.delete_many:type_name -> grange.index.DeleteMany
-	33,  // 62: grange.index.Command.create_upload:type_name -> grange.index.CreateUpload
-	34,  // 63: grange.index.Command.put_part:type_name -> grange.index.PutPart
-	35,  // 64: grange.index.Command.complete_upload:type_name -> grange.index.CompleteUpload
-	36,  // 65: grange.index.Command.abort_upload:type_name -> grange.index.AbortUpload
-	37,  // 66: grange.index.Command.seal_bucket:type_name -> grange.index.SealBucket
-	38,  // 67: grange.index.Command.release:type_name -> grange.index.ReleaseSome
-	40,  // 68: grange.index.Command.condemn:type_name -> grange.index.Condemn
-	41,  // 69: grange.index.Command.deleted:type_name -> grange.index.Deleted
-	42,  // 70: grange.index.Command.set_versioning:type_name -> grange.index.SetVersioning
-	43,  // 71: grange.index.Command.set_lock_rule:type_name -> grange.index.SetLockRule
-	44,  // 72: grange.index.Command.set_tags:type_name -> grange.index.SetTags
-	46,  // 73: grange.index.Command.set_retention:type_name -> grange.index.SetRetention
-	47,  // 74: grange.index.Command.set_hold:type_name -> grange.index.SetHold
-	45,  // 75: grange.index.Command.set_acl:type_name -> grange.index.SetACL
-	49,  // 76: grange.index.Command.expire:type_name -> grange.index.Expire
-	50,  // 77: grange.index.Command.set_notification:type_name -> grange.index.SetNotification
-	51,  // 78: grange.index.Command.delivered:type_name -> grange.index.Delivered
-	52,  // 79: grange.index.Command.begin_import:type_name -> grange.index.BeginImport
-	59,  // 80: grange.index.Command.import:type_name -> grange.index.Import
-	32,  // 81: grange.index.Command.change_many:type_name -> grange.index.ChangeMany
-	62,  // 82: grange.index.Command.lock_file:type_name -> grange.index.LockFile
-	63,  // 83: grange.index.Command.unlock_files:type_name -> grange.index.UnlockFiles
-	64,  // 84: grange.index.Command.set_properties:type_name -> grange.index.SetProperties
-	65,  // 85: grange.index.Command.rewrap:type_name -> grange.index.Rewrap
-	69,  // 86: grange.index.Command.fence:type_name -> grange.index.Fence
-	70,  // 87: grange.index.Command.require_layout:type_name -> grange.index.RequireLayout
-	54,  // 88: grange.index.Command.convert_to_tree:type_name -> grange.index.ConvertToTree
-	56,  // 89: grange.index.Command.move:type_name -> grange.index.Move
-	57,  // 90: grange.index.Command.delete_folder:type_name -> grange.index.DeleteFolder
-	58,  // 91: grange.index.Command.undelete:type_name -> grange.index.Undelete
-	53,  // 92: grange.index.Command.import_folders:type_name -> grange.index.ImportFolders
-	68,  // 93: grange.index.Command.model:type_name -> grange.index.ModelCommand
-	72,  // 94: grange.index.Command.sequence:type_name -> grange.index.Sequence
-	15,  // 95: grange.index.Result.version:type_name -> grange.index.Record
-	23,  // 96: grange.index.Result.part:type_name -> grange.index.Part
-	71,  // 97: grange.index.Result.results:type_name -> grange.index.Result
-	39,  // 98: grange.index.Result.condemned:type_name -> grange.index.Address
-	67,  // 99: grange.index.Sequence.steps:type_name -> grange.index.Command
+	16,  // 18: grange.index.Put.record:type_name -> grange.index.Record
+	21,  // 19: grange.index.Put.payload:type_name -> grange.index.Payload
+	28,  // 20: grange.index.Put.condition:type_name -> grange.index.Condition
+	29,  // 21: grange.index.Put.limits:type_name -> grange.index.Limits
+	28,  // 22: grange.index.Delete.condition:type_name -> grange.index.Condition
+	31,  // 23: grange.index.DeleteMany.deletes:type_name -> grange.index.Delete
+	30,  // 24: grange.index.ChangeMany.puts:type_name -> grange.index.Put
+	31,  // 25: grange.index.ChangeMany.deletes:type_name -> grange.index.Delete
+	29,  // 26: grange.index.ChangeMany.limits:type_name -> grange.index.Limits
+	23,  // 27: grange.index.CreateUpload.upload:type_name -> grange.index.Upload
+	24,  // 28: grange.index.PutPart.part:type_name -> grange.index.Part
+	21,  // 29: grange.index.PutPart.payload:type_name -> grange.index.Payload
+	29,  // 30: grange.index.PutPart.limits:type_name -> grange.index.Limits
+	16,  // 31: grange.index.CompleteUpload.record:type_name -> grange.index.Record
+	20,  // 32: grange.index.CompleteUpload.parts:type_name -> grange.index.PartRef
+	28,  // 33: grange.index.CompleteUpload.condition:type_name -> grange.index.Condition
+	29,  // 34: grange.index.CompleteUpload.limits:type_name -> grange.index.Limits
+	40,  // 35: grange.index.Condemn.blocks:type_name -> grange.index.Address
+	40,  // 36: grange.index.Deleted.blocks:type_name -> grange.index.Address
+	13,  // 37: grange.index.SetLockRule.rule:type_name -> grange.index.LockRule
+	17,  // 38: grange.index.SetTags.tags:type_name -> grange.index.Pair
+	17,  // 39: grange.index.Expiry.tags:type_name -> grange.index.Pair
+	49,  // 40: grange.index.Expire.expiries:type_name -> grange.index.Expiry
+	8,   // 41: grange.index.SetNotification.notification:type_name -> grange.index.Notification
+	13,  // 42: grange.index.BeginImport.lock:type_name -> grange.index.LockRule
+	5,   // 43: grange.index.ImportFolders.folders:type_name -> grange.index.Folder
+	28,  // 44: grange.index.Move.source:type_name -> grange.index.Condition
+	28,  // 45: grange.index.Move.target:type_name -> grange.index.Condition
+	56,  // 46: grange.index.Move.stamp:type_name -> grange.index.Stamp
+	56,  // 47: grange.index.DeleteFolder.stamp:type_name -> grange.index.Stamp
+	56,  // 48: grange.index.Undelete.stamp:type_name -> grange.index.Stamp
+	61,  // 49: grange.index.Import.versions:type_name -> grange.index.Imported
+	16,  // 50: grange.index.Imported.record:type_name -> grange.index.Record
+	21,  // 51: grange.index.Imported.payload:type_name -> grange.index.Payload
+	62,  // 52: grange.index.LockFile.lock:type_name -> grange.index.FileLock
+	17,  // 53: grange.index.SetProperties.user:type_name -> grange.index.Pair
+	17,  // 54: grange.index.SetProperties.properties:type_name -> grange.index.Pair
+	28,  // 55: grange.index.SetProperties.condition:type_name -> grange.index.Condition
+	29,  // 56: grange.index.SetProperties.limits:type_name -> grange.index.Limits
+	67,  // 57: grange.index.Rewrap.envelopes:type_name -> grange.index.NewEnvelope
+	12,  // 58: grange.index.Command.origin:type_name -> grange.index.Origin
+	30,  // 59: grange.index.Command.put:type_name -> grange.index.Put
+	31,  // 60: grange.index.Command.delete:type_name -> grange.index.Delete
+	32,  // 61: grange.index.Command.delete_many:type_name -> grange.index.DeleteMany
+	34,  // 62: grange.index.Command.create_upload:type_name -> grange.index.CreateUpload
+	35,  // 63: grange.index.Command.put_part:type_name -> grange.index.PutPart
+	36,  // 64: grange.index.Command.complete_upload:type_name -> grange.index.CompleteUpload
+	37,  // 65: grange.index.Command.abort_upload:type_name -> grange.index.AbortUpload
+	38,  // 66: grange.index.Command.seal_bucket:type_name -> grange.index.SealBucket
+	39,  // 67: grange.index.Command.release:type_name -> grange.index.ReleaseSome
+	41,  // 68: grange.index.Command.condemn:type_name -> grange.index.Condemn
+	42,  // 69: grange.index.Command.deleted:type_name -> grange.index.Deleted
+	43,  // 70: grange.index.Command.set_versioning:type_name -> grange.index.SetVersioning
+	44,  // 71: grange.index.Command.set_lock_rule:type_name -> grange.index.SetLockRule
+	45,  // 72: grange.index.Command.set_tags:type_name -> grange.index.SetTags
+	47,  // 73: grange.index.Command.set_retention:type_name -> grange.index.SetRetention
+	48,  // 74: grange.index.Command.set_hold:type_name -> grange.index.SetHold
+	46,  // 75: grange.index.Command.set_acl:type_name -> grange.index.SetACL
+	50,  // 76: grange.index.Command.expire:type_name -> grange.index.Expire
+	51,  // 77: grange.index.Command.set_notification:type_name -> grange.index.SetNotification
+	52,  // 78: grange.index.Command.delivered:type_name -> grange.index.Delivered
+	53,  // 79: grange.index.Command.begin_import:type_name -> grange.index.BeginImport
+	60,  // 80: grange.index.Command.import:type_name -> grange.index.Import
+	33,  // 81: grange.index.Command.change_many:type_name -> grange.index.ChangeMany
+	63,  // 82: grange.index.Command.lock_file:type_name -> grange.index.LockFile
+	64,  // 83: grange.index.Command.unlock_files:type_name -> grange.index.UnlockFiles
+	65,  // 84: grange.index.Command.set_properties:type_name -> grange.index.SetProperties
+	66,  // 85: grange.index.Command.rewrap:type_name -> grange.index.Rewrap
+	70,  // 86: grange.index.Command.fence:type_name -> grange.index.Fence
+	71,  // 87: grange.index.Command.require_layout:type_name -> grange.index.RequireLayout
+	55,  // 88: grange.index.Command.convert_to_tree:type_name -> grange.index.ConvertToTree
+	57,  // 89: grange.index.Command.move:type_name -> grange.index.Move
+	58,  // 90: grange.index.Command.delete_folder:type_name -> grange.index.DeleteFolder
+	59,  // 91: grange.index.Command.undelete:type_name -> grange.index.Undelete
+	54,  // 92: grange.index.Command.import_folders:type_name -> grange.index.ImportFolders
+	69,  // 93: grange.index.Command.model:type_name -> grange.index.ModelCommand
+	73,  // 94: grange.index.Command.sequence:type_name -> grange.index.Sequence
+	16,  // 95: grange.index.Result.version:type_name -> grange.index.Record
+	24,  // 96: grange.index.Result.part:type_name -> grange.index.Part
+	72,  // 97: grange.index.Result.results:type_name -> grange.index.Result
+	40,  // 98: grange.index.Result.condemned:type_name -> grange.index.Address
+	68,  // 99: grange.index.Sequence.steps:type_name -> grange.index.Command
 	100, // [100:100] is the sub-list for method output_type
 	100, // [100:100] is the sub-list for method input_type
 	100, // [100:100] is the sub-list for extension type_name
@@ -6913,7 +7107,7 @@ func file_index_proto_init() {
 	if File_index_proto != nil {
 		return
 	}
-	file_index_proto_msgTypes[66].OneofWrappers = []any{
+	file_index_proto_msgTypes[67].OneofWrappers = []any{
 		(*Command_Put)(nil),
 		(*Command_Delete)(nil),
 		(*Command_DeleteMany)(nil),
@@ -6957,7 +7151,7 @@ func file_index_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_index_proto_rawDesc), len(file_index_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   72,
+			NumMessages:   73,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -53,6 +53,7 @@ type Question struct {
 	//	*Question_Nodes
 	//	*Question_Trash
 	//	*Question_FolderExport
+	//	*Question_Journal
 	Kind          isQuestion_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -292,6 +293,15 @@ func (x *Question) GetFolderExport() *RangeQuery {
 	return nil
 }
 
+func (x *Question) GetJournal() *RangeQuery {
+	if x != nil {
+		if x, ok := x.Kind.(*Question_Journal); ok {
+			return x.Journal
+		}
+	}
+	return nil
+}
+
 type isQuestion_Kind interface {
 	isQuestion_Kind()
 }
@@ -368,6 +378,10 @@ type Question_FolderExport struct {
 	FolderExport *RangeQuery `protobuf:"bytes,21,opt,name=folder_export,json=folderExport,proto3,oneof"`
 }
 
+type Question_Journal struct {
+	Journal *RangeQuery `protobuf:"bytes,22,opt,name=journal,proto3,oneof"`
+}
+
 func (*Question_Version) isQuestion_Kind() {}
 
 func (*Question_Payload) isQuestion_Kind() {}
@@ -403,6 +417,8 @@ func (*Question_Nodes) isQuestion_Kind() {}
 func (*Question_Trash) isQuestion_Kind() {}
 
 func (*Question_FolderExport) isQuestion_Kind() {}
+
+func (*Question_Journal) isQuestion_Kind() {}
 
 type VersionQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1600,6 +1616,7 @@ type Answer struct {
 	FileLocks     []*FileLock            `protobuf:"bytes,21,rep,name=file_locks,json=fileLocks,proto3" json:"file_locks,omitempty"`
 	Nodes         []*NodeEntry           `protobuf:"bytes,22,rep,name=nodes,proto3" json:"nodes,omitempty"`
 	Folders       []*Exported            `protobuf:"bytes,23,rep,name=folders,proto3" json:"folders,omitempty"` // seq is the number of the folder, and record its row
+	Journal       []*JournalEntry        `protobuf:"bytes,24,rep,name=journal,proto3" json:"journal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1795,11 +1812,18 @@ func (x *Answer) GetFolders() []*Exported {
 	return nil
 }
 
+func (x *Answer) GetJournal() []*JournalEntry {
+	if x != nil {
+		return x.Journal
+	}
+	return nil
+}
+
 var File_query_proto protoreflect.FileDescriptor
 
 const file_query_proto_rawDesc = "" +
 	"\n" +
-	"\vquery.proto\x12\fgrange.index\x1a\vindex.proto\"\xe2\b\n" +
+	"\vquery.proto\x12\fgrange.index\x1a\vindex.proto\"\x98\t\n" +
 	"\bQuestion\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\rR\x05group\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x06R\asession\x12\x16\n" +
@@ -1825,7 +1849,8 @@ const file_query_proto_rawDesc = "" +
 	"\x06folder\x18\x12 \x01(\v2\x19.grange.index.FolderQueryH\x00R\x06folder\x120\n" +
 	"\x05nodes\x18\x13 \x01(\v2\x18.grange.index.NodesQueryH\x00R\x05nodes\x120\n" +
 	"\x05trash\x18\x14 \x01(\v2\x18.grange.index.RangeQueryH\x00R\x05trash\x12?\n" +
-	"\rfolder_export\x18\x15 \x01(\v2\x18.grange.index.RangeQueryH\x00R\ffolderExportB\x06\n" +
+	"\rfolder_export\x18\x15 \x01(\v2\x18.grange.index.RangeQueryH\x00R\ffolderExport\x124\n" +
+	"\ajournal\x18\x16 \x01(\v2\x18.grange.index.RangeQueryH\x00R\ajournalB\x06\n" +
 	"\x04kind\"q\n" +
 	"\fVersionQuery\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\x04R\x06bucket\x12\x10\n" +
@@ -1916,7 +1941,7 @@ const file_query_proto_rawDesc = "" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06record\x18\x03 \x01(\fR\x06record\x12\x18\n" +
 	"\apayload\x18\x04 \x01(\fR\apayload\x12\x18\n" +
-	"\aextents\x18\x05 \x01(\rR\aextents\"\x97\a\n" +
+	"\aextents\x18\x05 \x01(\rR\aextents\"\xcd\a\n" +
 	"\x06Answer\x12\x18\n" +
 	"\aoutcome\x18\x01 \x01(\rR\aoutcome\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x06R\asession\x12,\n" +
@@ -1943,7 +1968,8 @@ const file_query_proto_rawDesc = "" +
 	"\n" +
 	"file_locks\x18\x15 \x03(\v2\x16.grange.index.FileLockR\tfileLocks\x12-\n" +
 	"\x05nodes\x18\x16 \x03(\v2\x17.grange.index.NodeEntryR\x05nodes\x120\n" +
-	"\afolders\x18\x17 \x03(\v2\x16.grange.index.ExportedR\afoldersB'Z%grange/internal/cluster/index/indexpbb\x06proto3"
+	"\afolders\x18\x17 \x03(\v2\x16.grange.index.ExportedR\afolders\x124\n" +
+	"\ajournal\x18\x18 \x03(\v2\x1a.grange.index.JournalEntryR\ajournalB'Z%grange/internal/cluster/index/indexpbb\x06proto3"
 
 var (
 	file_query_proto_rawDescOnce sync.Once
@@ -1988,6 +2014,7 @@ var file_query_proto_goTypes = []any{
 	(*Payload)(nil),           // 26: grange.index.Payload
 	(*Notification)(nil),      // 27: grange.index.Notification
 	(*FileLock)(nil),          // 28: grange.index.FileLock
+	(*JournalEntry)(nil),      // 29: grange.index.JournalEntry
 }
 var file_query_proto_depIdxs = []int32{
 	1,  // 0: grange.index.Question.version:type_name -> grange.index.VersionQuery
@@ -2008,29 +2035,31 @@ var file_query_proto_depIdxs = []int32{
 	8,  // 15: grange.index.Question.nodes:type_name -> grange.index.NodesQuery
 	9,  // 16: grange.index.Question.trash:type_name -> grange.index.RangeQuery
 	9,  // 17: grange.index.Question.folder_export:type_name -> grange.index.RangeQuery
-	20, // 18: grange.index.NodeEntry.deletion:type_name -> grange.index.Deletion
-	21, // 19: grange.index.KnownQuery.blocks:type_name -> grange.index.Address
-	22, // 20: grange.index.ListingEntry.record:type_name -> grange.index.Record
-	23, // 21: grange.index.ListingEntry.upload:type_name -> grange.index.Upload
-	10, // 22: grange.index.ListingEntry.folder:type_name -> grange.index.NodeEntry
-	24, // 23: grange.index.PartEntry.part:type_name -> grange.index.Part
-	25, // 24: grange.index.Answer.bucket:type_name -> grange.index.Bucket
-	22, // 25: grange.index.Answer.record:type_name -> grange.index.Record
-	26, // 26: grange.index.Answer.payload:type_name -> grange.index.Payload
-	26, // 27: grange.index.Answer.part_payloads:type_name -> grange.index.Payload
-	16, // 28: grange.index.Answer.entries:type_name -> grange.index.ListingEntry
-	23, // 29: grange.index.Answer.upload:type_name -> grange.index.Upload
-	17, // 30: grange.index.Answer.parts:type_name -> grange.index.PartEntry
-	27, // 31: grange.index.Answer.notification:type_name -> grange.index.Notification
-	18, // 32: grange.index.Answer.exported:type_name -> grange.index.Exported
-	28, // 33: grange.index.Answer.file_locks:type_name -> grange.index.FileLock
-	10, // 34: grange.index.Answer.nodes:type_name -> grange.index.NodeEntry
-	18, // 35: grange.index.Answer.folders:type_name -> grange.index.Exported
-	36, // [36:36] is the sub-list for method output_type
-	36, // [36:36] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	9,  // 18: grange.index.Question.journal:type_name -> grange.index.RangeQuery
+	20, // 19: grange.index.NodeEntry.deletion:type_name -> grange.index.Deletion
+	21, // 20: grange.index.KnownQuery.blocks:type_name -> grange.index.Address
+	22, // 21: grange.index.ListingEntry.record:type_name -> grange.index.Record
+	23, // 22: grange.index.ListingEntry.upload:type_name -> grange.index.Upload
+	10, // 23: grange.index.ListingEntry.folder:type_name -> grange.index.NodeEntry
+	24, // 24: grange.index.PartEntry.part:type_name -> grange.index.Part
+	25, // 25: grange.index.Answer.bucket:type_name -> grange.index.Bucket
+	22, // 26: grange.index.Answer.record:type_name -> grange.index.Record
+	26, // 27: grange.index.Answer.payload:type_name -> grange.index.Payload
+	26, // 28: grange.index.Answer.part_payloads:type_name -> grange.index.Payload
+	16, // 29: grange.index.Answer.entries:type_name -> grange.index.ListingEntry
+	23, // 30: grange.index.Answer.upload:type_name -> grange.index.Upload
+	17, // 31: grange.index.Answer.parts:type_name -> grange.index.PartEntry
+	27, // 32: grange.index.Answer.notification:type_name -> grange.index.Notification
+	18, // 33: grange.index.Answer.exported:type_name -> grange.index.Exported
+	28, // 34: grange.index.Answer.file_locks:type_name -> grange.index.FileLock
+	10, // 35: grange.index.Answer.nodes:type_name -> grange.index.NodeEntry
+	18, // 36: grange.index.Answer.folders:type_name -> grange.index.Exported
+	29, // 37: grange.index.Answer.journal:type_name -> grange.index.JournalEntry
+	38, // [38:38] is the sub-list for method output_type
+	38, // [38:38] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_query_proto_init() }
@@ -2058,6 +2087,7 @@ func file_query_proto_init() {
 		(*Question_Nodes)(nil),
 		(*Question_Trash)(nil),
 		(*Question_FolderExport)(nil),
+		(*Question_Journal)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -57,7 +57,7 @@ func (w writer) change(p *itempb.Change) (*indexpb.Result, error) {
 			return nil, err
 		}
 	}
-	limits := engine.Limits{Bytes: p.GetLimits().GetBytes(), Objects: p.GetLimits().GetObjects()}
+	limits := engine.LimitsFromPB(p.GetLimits())
 	if w.OverQuota(limits, delta.bytes, delta.items) {
 		return engine.Refuse(engine.QuotaExceeded), nil
 	}

@@ -157,7 +157,7 @@ func valueToPB(v *Value) *itempb.Value {
 }
 
 func limitsToPB(l engine.Limits) *indexpb.Limits {
-	return &indexpb.Limits{Bytes: l.Bytes, Objects: l.Objects}
+	return &indexpb.Limits{Bytes: l.Bytes, Objects: l.Objects, FreeHistory: l.FreeHistory}
 }
 
 func spanToPB(s Span) *itempb.Span {

@@ -13,6 +13,7 @@
 package object
 
 import (
+	"cmp"
 	"fmt"
 
 	"grange/internal/cluster/index/engine"
@@ -108,6 +109,10 @@ func inBucket[P interface{ GetBucket() uint64 }](
 		if err == nil && result.GetCode() == uint32(engine.OK) && c.locks != nil && int64(len(c.locks)) < c.state.FileLocks {
 			err = c.dropFileLocks(nil) // some have ended
 		}
+		if err == nil && c.state.Tree.Stage == engine.Tree {
+			c.state.Tree.JournalStart = cmp.Or(c.state.Tree.JournalStart, tx.Time(), tx.Made)
+			err = c.countHistory()
+		}
 		return result, err
 	})
 }
@@ -122,7 +127,7 @@ func End(tx *engine.Tx) error {
 		s.FileLocks, tables = 0, append(tables, tableFileLock)
 	}
 	if s.Tree.Stage != engine.Flat { // the root, and folders whose versions a restore did not find
-		tables = append(tables, tableFolder, tableTreeVersion, tableNode)
+		tables = append(tables, tableFolder, tableTreeVersion, tableNode, tableJournal)
 	}
 	for _, table := range tables {
 		prefix := tx.InBucket(table, tx.Bucket())

@@ -135,6 +135,7 @@ func (m *manyChanges) decide(p *indexpb.ChangeMany) error {
 func (m *manyChanges) grow(g growth) {
 	m.growth.bytes += g.bytes
 	m.growth.objects += g.objects
+	m.growth.history += g.history
 }
 
 func (m *manyChanges) note(code engine.Code) {

@@ -14,7 +14,7 @@ import (
 func (c Put) ToPB(m *indexpb.Command) {
 	p := putToPB(&c)
 	p.Bucket, p.Epoch, p.Copied = uint64(c.Version.Bucket), uint64(c.Epoch), c.Copied
-	p.Limits, p.Layout = limitsToPB(c.Limits), c.Layout
+	p.Limits, p.Layout = engine.LimitsToPB(c.Limits), c.Layout
 	m.Kind = &indexpb.Command_Put{Put: p}
 }
 
@@ -52,7 +52,8 @@ func (c DeleteMany) ToPB(m *indexpb.Command) {
 // ToPB writes the command into the message that is sent.
 func (c ChangeMany) ToPB(m *indexpb.Command) {
 	many := &indexpb.ChangeMany{
-		Bucket: uint64(c.Bucket), Epoch: uint64(c.Epoch), Copied: c.Copied, Limits: limitsToPB(c.Limits), Layout: c.Layout,
+		Bucket: uint64(c.Bucket), Epoch: uint64(c.Epoch), Copied: c.Copied, Limits: engine.LimitsToPB(c.Limits),
+		Layout: c.Layout,
 	}
 	for i := range c.Puts {
 		many.Puts = append(many.Puts, putToPB(&c.Puts[i]))
@@ -83,7 +84,7 @@ func (c PutPart) ToPB(m *indexpb.Command) {
 		Payload: payloadToPB(&c.Payload),
 		Epoch:   uint64(c.Epoch),
 		Copied:  c.Copied,
-		Limits:  limitsToPB(c.Limits),
+		Limits:  engine.LimitsToPB(c.Limits),
 		Layout:  c.Layout,
 	}}
 }
@@ -98,7 +99,9 @@ func (c CompleteUpload) ToPB(m *indexpb.Command) {
 		Parts:     partRefsToPB(c.Parts),
 		Random:    binary.BigEndian.Uint64(c.Random[:]),
 		Condition: conditionToPB(c.Condition),
-		Limits:    limitsToPB(c.Limits),
+		Limits:    engine.LimitsToPB(c.Limits),
+
+		ReplaceMeta: c.ReplaceMeta,
 	}}
 }
 
@@ -240,13 +243,6 @@ func bytesOf(texts []string) (out [][]byte) {
 	return out
 }
 
-func limitsToPB(l engine.Limits) *indexpb.Limits {
-	if l == (engine.Limits{}) {
-		return nil
-	}
-	return &indexpb.Limits{Bytes: l.Bytes, Objects: l.Objects}
-}
-
 // NeedsFormat is the format that the cluster needs for what stands in the command.
 func (c Put) NeedsFormat() uint32 {
 	if c.ChargeProperties {
@@ -277,7 +273,12 @@ func versionNeeds(v *Version) uint32 {
 func (c PutPart) NeedsFormat() uint32 { return ChecksumNeeds(c.Part.Checksum.Algorithm) }
 
 // NeedsFormat is as that of Put.
-func (c CompleteUpload) NeedsFormat() uint32 { return versionNeeds(&c.Version) }
+func (c CompleteUpload) NeedsFormat() uint32 {
+	if c.ReplaceMeta {
+		return format.Six
+	}
+	return versionNeeds(&c.Version)
+}
 
 // NeedsFormat is as that of Put.
 func (c CreateUpload) NeedsFormat() uint32 {

@@ -71,7 +71,7 @@ func (ch *chain) removeForGood(rec *indexpb.Record, event string) (*indexpb.Resu
 	if err := ch.remove(rec); err != nil {
 		return nil, err
 	}
-	if err := ch.settle(formerContent); err != nil {
+	if err := ch.settleAndJournal(formerContent, Restored); err != nil {
 		return nil, err
 	}
 	return ch.wrote(rec, false), ch.tell(event, ch.key, rec)

@@ -101,6 +101,7 @@ func (c *change) partOverQuota(p *indexpb.PutPart) (bool, error) {
 	}
 	more := p.GetPart().GetSize() - old.Size
 	stored := c.state.Bytes - replaced.GetSize() + c.state.UploadBytes + c.state.ItemBytes
+	stored -= min(c.state.HistoryBytes+ch.outdatedBytes(replaced), p.GetLimits().GetFreeHistory())
 	return more > 0 && stored+more > limit, nil
 }
 
@@ -165,7 +166,9 @@ func (c *change) completeUpload(p *indexpb.CompleteUpload) (*indexpb.Result, err
 		return engine.Refuse(engine.Invalid), nil
 	}
 	rec.Upload, rec.Parts, rec.Extents = p.GetUpload(), uint32(len(p.GetParts())), 0
-	rec.Owner, rec.StorageClass, rec.Meta, rec.Lock = stored.Owner, stored.StorageClass, stored.Meta, stored.Lock
+	if err := takeOverUpload(rec, &stored, p.GetReplaceMeta()); err != nil {
+		return nil, err
+	}
 	rec.ContentKey = nil // the parts are stored under this key
 	if err := w.name(rec, p.GetRandom()); err != nil {
 		return nil, err
@@ -178,6 +181,23 @@ func (c *change) completeUpload(p *indexpb.CompleteUpload) (*indexpb.Result, err
 		return nil, err
 	}
 	return w.finish(rec, EventComplete)
+}
+
+// takeOverUpload gives a version what was said when its upload began. The envelope is always the stored one, which a
+// key rotation may have replaced since the command was made.
+func takeOverUpload(rec *indexpb.Record, stored *indexpb.Upload, replaceMeta bool) error {
+	rec.Owner, rec.StorageClass, rec.Lock = stored.Owner, stored.StorageClass, stored.Lock
+	if !replaceMeta {
+		rec.Meta = stored.Meta
+		return nil
+	}
+	var begun indexpb.Meta
+	if len(stored.Meta) > 0 {
+		if err := engine.Decode(stored.Meta, &begun); err != nil {
+			return err
+		}
+	}
+	return alterMeta(rec, func(meta *indexpb.Meta) { meta.Envelope = begun.Envelope })
 }
 
 // completedBefore answers a Complete of an upload that is not in progress.

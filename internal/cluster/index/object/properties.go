@@ -48,7 +48,7 @@ func chargedBytes(rec *indexpb.Record) int64 { return rec.GetSize() + rec.GetPro
 func (c SetProperties) ToPB(m *indexpb.Command) {
 	m.Kind = &indexpb.Command_SetProperties{SetProperties: &indexpb.SetProperties{
 		Bucket: uint64(c.Bucket), Key: []byte(c.Key), User: pairs(c.User), Properties: pairs(c.Properties),
-		Condition: conditionToPB(c.Condition), Charge: c.Charge, Limits: limitsToPB(c.Limits),
+		Condition: conditionToPB(c.Condition), Charge: c.Charge, Limits: engine.LimitsToPB(c.Limits),
 	}}
 }
 

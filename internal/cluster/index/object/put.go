@@ -102,18 +102,31 @@ func (c *change) planWrite(key []byte, o writeOptions) (*write, engine.Code, err
 }
 
 // growth is how much larger a change makes its bucket.
-type growth struct{ bytes, objects int64 }
+type growth struct {
+	bytes, objects int64
+	history        int64 // bytes of current files that become earlier versions
+}
 
 func (w *write) grows() growth {
 	g := growth{bytes: w.size - chargedBytes(w.replaced)}
 	if w.head == nil {
 		g.objects = 1
 	}
+	g.history = w.outdatedBytes(w.replaced)
 	return g
 }
 
+// outdatedBytes is what a write adds to the history of a tree. replaced is the version that it removes, or nil.
+func (ch *chain) outdatedBytes(replaced *indexpb.Record) int64 {
+	if ch.state.Tree.Stage != engine.Tree || ch.head.GetSeq() == replaced.GetSeq() {
+		return 0
+	}
+	return ch.head.GetSize()
+}
+
 func (c *change) overQuota(l *indexpb.Limits, g growth) bool {
-	return c.tx.OverQuota(engine.Limits{Bytes: l.GetBytes(), Objects: l.GetObjects()}, g.bytes, g.objects)
+	freed := min(g.history, max(0, l.GetFreeHistory()-c.state.HistoryBytes))
+	return c.tx.OverQuota(engine.LimitsFromPB(l), g.bytes-freed, g.objects)
 }
 
 // finish writes the version whose content is in its place, and tells of it. The new references were counted before the
@@ -127,7 +140,7 @@ func (w *write) finish(rec *indexpb.Record, event string) (*indexpb.Result, erro
 	if err := w.push(rec); err != nil {
 		return nil, err
 	}
-	if err := w.settle(newContent); err != nil {
+	if err := w.settleAndJournal(newContent, Added); err != nil {
 		return nil, err
 	}
 	return w.wrote(rec, true), w.tell(event, w.key, rec)

@@ -87,6 +87,7 @@ type Answer struct {
 	FileLocks    []FileLock
 	Nodes        []Node
 	Folders      []ExportedFolder
+	Journal      []JournalEntry
 }
 
 // Whole tells that all of the version's content is described in the answer.
@@ -142,6 +143,9 @@ func (v *View) Answer(q Query) (a Answer, of *id.Bucket, err error) {
 		return a, &q.Bucket, err
 	case TrashQuery:
 		a.Nodes, err = v.Trash(q)
+		return a, &q.Bucket, err
+	case JournalQuery:
+		a.Journal, err = v.Journal(q)
 		return a, &q.Bucket, err
 	case FolderExportQuery:
 		a.Folders, err = v.ExportFolders(q)

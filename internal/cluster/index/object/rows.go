@@ -31,6 +31,7 @@ const (
 	tableFolder      = 'D' // bucket, folder
 	tableNode        = 'F' // bucket, id: where a file or a folder is
 	tableTrash       = 'T' // bucket, ^seq: the deletions that can be undone, newest first
+	tableJournal     = 'J' // bucket, ^number: the latest changes, newest first
 )
 
 // Tables are those that the objects write.
@@ -51,6 +52,7 @@ func Tables() []engine.Table {
 		{Byte: tableFolder, Name: "folders", Value: engine.Message[indexpb.Folder]},
 		{Byte: tableNode, Name: "nodes", Value: engine.Message[indexpb.Node]},
 		{Byte: tableTrash, Name: "trash", Value: engine.Message[indexpb.Deletion]},
+		{Byte: tableJournal, Name: "journal", Value: engine.Message[indexpb.JournalEntry]},
 	}
 }
 

@@ -46,6 +46,10 @@ func (ch *chain) uncover(p *indexpb.Delete, marker *indexpb.Record) (*indexpb.Re
 	if err != nil {
 		return nil, err
 	}
+	entry, err := ch.uncoveredEntry(marker)
+	if err != nil {
+		return nil, err
+	}
 	ch.salt = p.GetRandom()
 	for _, rec := range slices.Backward(versions) {
 		if err := ch.unlink(rec); err != nil {
@@ -58,7 +62,8 @@ func (ch *chain) uncover(p *indexpb.Delete, marker *indexpb.Record) (*indexpb.Re
 			return nil, err
 		}
 	}
-	if err := errors.Join(current.settle(newContent), ch.settle(formerContent)); err != nil {
+	entry.Node = NodeID(current.head.GetFile())
+	if err := errors.Join(current.settle(newContent), ch.settle(formerContent), ch.addToJournal(entry)); err != nil {
 		return nil, err
 	}
 	return ch.wrote(marker, false), ch.tell(EventDelete, ch.key, marker)

@@ -214,3 +214,10 @@ func (c *change) touchFoldersAbove(key string) error {
 	}
 	return c.addUsage(at.folder, folderUsage{}, formerContent)
 }
+
+// countHistory brings BucketStats.HistoryBytes up to date.
+func (c *change) countHistory() error {
+	root, err := c.folder(c.bucket, rootFolder)
+	c.state.HistoryBytes = c.state.Bytes - root.GetBytes()
+	return err
+}

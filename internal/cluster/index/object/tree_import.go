@@ -26,8 +26,8 @@ type FolderExportQuery struct {
 	Max    int
 }
 
-// ImportFolders makes folders of a backup after BeginImport. Each answers for itself in Result.Results: OK also if it is
-// there already, and NotFound while its parent is not.
+// ImportFolders makes folders of a backup after BeginImport. Each answers for itself in Result.Results: OK also if it
+// is there already, and NotFound while its parent is not.
 type ImportFolders struct {
 	Bucket id.Bucket
 	Rows   [][]byte // as in ExportedFolder

@@ -36,7 +36,7 @@ func (c *change) move(p *indexpb.Move) (*indexpb.Result, error) {
 	if blocked, err := c.isAnythingLocked(p.GetSource().GetLockTokens(), from, to); err != nil || blocked {
 		return engine.Refuse(engine.FileLocked), err
 	}
-	return c.placeFolder(number, to, p.GetReplace(), p.GetStamp())
+	return c.placeFolder(number, from, to, p.GetReplace(), p.GetStamp())
 }
 
 func (c *change) deleteFolder(p *indexpb.DeleteFolder) (*indexpb.Result, error) {
@@ -57,7 +57,7 @@ func (c *change) deleteFolder(p *indexpb.DeleteFolder) (*indexpb.Result, error) 
 	if ok, err := c.canTrashFolder(f); err != nil || !ok {
 		return engine.Refuse(engine.NotAtomic), err
 	}
-	if err := c.trashFolder(number, f, p.GetStamp()); err != nil {
+	if err := c.trashFolder(number, f, path, p.GetStamp()); err != nil {
 		return nil, err
 	}
 	return c.wrote(f.Deletion, true), nil
@@ -90,7 +90,7 @@ func (c *change) undelete(p *indexpb.Undelete) (*indexpb.Result, error) {
 	if blocked, err := c.isAnythingLocked(p.GetLockTokens(), to); err != nil || blocked {
 		return engine.Refuse(engine.FileLocked), err
 	}
-	return c.placeFolder(n.Folder, to, false, p.GetStamp())
+	return c.placeFolder(n.Folder, from, to, false, p.GetStamp())
 }
 
 // currentFolder reads the current folder at a path; nil: there is none.
@@ -121,7 +121,7 @@ func (c *change) isAnythingLocked(lockTokens [][]byte, paths ...string) (bool, e
 	return false, nil
 }
 
-// looksAtEachKey reports whether a change must visit every key that it affects: to check its lock, or to send its event.
+// looksAtEachKey reports whether a change must visit every key that it affects: for its lock, or for its event.
 func (c *change) looksAtEachKey() bool { return c.state.Lock.Enabled || c.state.Notifies }
 
 func (c *change) canTrashFolder(f *indexpb.Folder) (bool, error) {
@@ -133,7 +133,7 @@ func (c *change) canTrashFolder(f *indexpb.Folder) (bool, error) {
 }
 
 // trashFolder marks a current folder as deleted, which frees its name.
-func (c *change) trashFolder(number uint64, f *indexpb.Folder, stamp *indexpb.Stamp) error {
+func (c *change) trashFolder(number uint64, f *indexpb.Folder, path string, stamp *indexpb.Stamp) error {
 	if err := c.dropEntries(number, f); err != nil {
 		return err
 	}
@@ -141,13 +141,21 @@ func (c *change) trashFolder(number uint64, f *indexpb.Folder, stamp *indexpb.St
 	if err := c.linkFolder(number, f); err != nil {
 		return err
 	}
+	if f.Objects > 0 {
+		entry := JournalEntry{Kind: Deleted, Node: NodeID(f.Id), IsFolder: true, Path: path, Deletion: f.Deletion.Seq}
+		if err := c.addToJournal(entry); err != nil {
+			return err
+		}
+	}
 	c.state.Objects -= f.Objects
 	return errors.Join(c.addRows(f.Parent, -1), c.addUsage(f.Parent, usageOf(f).negated(), formerContent))
 }
 
 // placeFolder makes a current or a deleted folder the current one at a path. A folder there that has only history goes
 // to the trash with it.
-func (c *change) placeFolder(number uint64, to string, replace bool, stamp *indexpb.Stamp) (*indexpb.Result, error) {
+func (c *change) placeFolder(
+	number uint64, from, to string, replace bool, stamp *indexpb.Stamp,
+) (*indexpb.Result, error) {
 	f, err := c.folder(c.bucket, number)
 	if err != nil {
 		return nil, err
@@ -169,11 +177,15 @@ func (c *change) placeFolder(number uint64, to string, replace bool, stamp *inde
 		if occupant.Objects > 0 {
 			origin = formerContent // the folders above are empty only within this command
 		}
-		if err := c.trashFolder(occupantNumber, occupant, stamp); err != nil {
+		if err := c.trashFolder(occupantNumber, occupant, to, stamp); err != nil {
 			return nil, err
 		}
 	}
-	return engine.Accept(), c.relinkFolder(number, f, to, origin)
+	entry := JournalEntry{Kind: Moved, Node: NodeID(f.Id), IsFolder: true, Path: to, From: from}
+	if f.Deletion != nil {
+		entry.Kind, entry.From = Restored, ""
+	}
+	return engine.Accept(), errors.Join(c.relinkFolder(number, f, to, origin), c.addToJournal(entry))
 }
 
 // relinkFolder gives a folder a free path. The new parents count it before the old ones give it up, so that none that

@@ -130,6 +130,10 @@ func (m *fileMove) run() (*indexpb.Result, error) {
 	}
 
 	wasCurrent := from.isHead(m.versions[0])
+	source, replaced := from.head, to.head
+	if !wasCurrent {
+		source = nil
+	}
 	file := cmp.Or(m.continues, m.versions[0].File)
 	for _, rec := range slices.Concat(m.markers, m.versions) {
 		if err := from.unlink(rec); err != nil {
@@ -155,6 +159,9 @@ func (m *fileMove) run() (*indexpb.Result, error) {
 		}
 	}
 	if err := m.settle(); err != nil {
+		return nil, err
+	}
+	if err := m.journal(source, replaced); err != nil {
 		return nil, err
 	}
 	if wasCurrent {

@@ -175,6 +175,9 @@ func treeQueryFromPB(m *indexpb.Question) (Query, error) {
 	case *indexpb.Question_Trash:
 		p := k.Trash
 		return TrashQuery{Bucket: id.Bucket(p.GetBucket()), After: p.GetAfter(), Max: int(p.GetMax())}, nil
+	case *indexpb.Question_Journal:
+		p := k.Journal
+		return JournalQuery{Bucket: id.Bucket(p.GetBucket()), After: p.GetAfter(), Max: int(p.GetMax())}, nil
 	case *indexpb.Question_FolderExport:
 		p := k.FolderExport
 		return FolderExportQuery{Bucket: id.Bucket(p.GetBucket()), After: p.GetAfter(), Max: int(p.GetMax())}, nil
@@ -220,6 +223,9 @@ func treeAnswerToPB(a *Answer, m *indexpb.Answer) {
 	for i := range a.Nodes {
 		m.Nodes = append(m.Nodes, a.Nodes[i].toPB())
 	}
+	for i := range a.Journal {
+		m.Journal = append(m.Journal, a.Journal[i].toPB())
+	}
 	for _, f := range a.Folders {
 		m.Folders = append(m.Folders, &indexpb.Exported{Seq: f.Number, Record: f.Row})
 	}
@@ -228,6 +234,9 @@ func treeAnswerToPB(a *Answer, m *indexpb.Answer) {
 func treeAnswerFromPB(m *indexpb.Answer, a *Answer) {
 	for _, p := range m.GetNodes() {
 		a.Nodes = append(a.Nodes, nodeFromPB(p))
+	}
+	for _, p := range m.GetJournal() {
+		a.Journal = append(a.Journal, journalEntryFromPB(p))
 	}
 	for _, p := range m.GetFolders() {
 		a.Folders = append(a.Folders, ExportedFolder{Number: p.GetSeq(), Row: p.GetRecord()})

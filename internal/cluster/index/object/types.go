@@ -250,6 +250,8 @@ type CompleteUpload struct {
 	Random    [8]byte
 	Condition Condition
 	Limits    engine.Limits
+	// ReplaceMeta has the version keep Version.Meta, but for its envelope. It needs format.Six.
+	ReplaceMeta bool
 }
 
 // AbortUpload drops an upload and its parts.

@@ -22,6 +22,25 @@ function showStatus(message) {
   if (statusLine && statusLine.textContent !== message) statusLine.textContent = message;
 }
 
+/**
+ * Takes over what was saved. If she has typed on during a merge, her text lacks the others' edits, and so keeps its base.
+ * @param {{etag: string, merged?: string, message?: string}} answer
+ * @param {string} sent
+ */
+function accept({ etag: savedTag, merged, message }, sent) {
+  savedText = merged ?? sent;
+  if (merged !== undefined) {
+    toast(message ?? "");
+    if (text.value !== sent) return;
+    const before = sent.slice(0, text.selectionStart);
+    const caret = merged.startsWith(before) ? before.length : Math.max(0, merged.length - sent.length + before.length);
+    text.value = merged;
+    text.setSelectionRange(caret, caret);
+    updatePreview();
+  }
+  etag.value = savedTag;
+}
+
 // post of ui.js would leave for the login when the session has ended, and the text with it.
 async function save() {
   const sent = text.value;
@@ -33,10 +52,9 @@ async function save() {
     leaving = true;
     form.submit(); // which shows both versions
   } else if (answer?.etag) {
-    etag.value = answer.etag;
-    savedText = sent;
+    accept(answer, sent);
     form.querySelector(".notice.bad")?.remove();
-    showStatus((text.value === sent ? texts.saved : texts.unsaved) ?? "");
+    showStatus((text.value === savedText ? texts.saved : texts.unsaved) ?? "");
   } else {
     toast(answer?.error ?? texts.failed);
   }

@@ -77,12 +77,9 @@ func parseAddress(target string) (address string, ok bool) {
 	return parsed.Address, true
 }
 
-// ligatures are the Latin letters that have no decomposition, as people type them on other keyboards.
-var ligatures = strings.NewReplacer("œ", "oe", "æ", "ae", "ß", "ss", "ø", "o", "ł", "l", "đ", "d", "ı", "i")
-
 // Words splits a name or an address into words without case and accents. The result is for Matches.
 func Words(text string) []string {
-	return strings.FieldsFunc(ligatures.Replace(phrase.Fold(text)), func(r rune) bool {
+	return strings.FieldsFunc(phrase.FoldForSearch(text), func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !unicode.IsMark(r)
 	})
 }
