@@ -99,7 +99,7 @@ func (c *fileRequest) putFile(ctx context.Context) error {
 		return fmt.Errorf("read the lock: %w", err)
 	}
 	lockID := c.r.Header.Get("X-WOPI-Lock")
-	seen := cmp.Or(c.r.Header.Get("X-COOL-WOPI-Timestamp"), c.r.Header.Get("X-LOOL-WOPI-Timestamp"))
+	seen := c.collaboraHeader("Timestamp")
 	switch {
 	case c.isLoggedOut && !holds(lock, lockID):
 		return errBadToken
@@ -123,7 +123,13 @@ func (c *fileRequest) putFile(ctx context.Context) error {
 	return c.sendJSON(http.StatusOK, map[string]string{"LastModifiedTime": formatTime(modified)})
 }
 
-func (c *fileRequest) isCollabora() bool { return c.r.Header.Get("X-COOL-WOPI-IsModifiedByUser") != "" }
+// collaboraHeader returns one of Collabora's own headers. Its older releases have only the prefix LOOL.
+func (c *fileRequest) collaboraHeader(name string) string {
+	return cmp.Or(c.r.Header.Get("X-COOL-WOPI-"+name), c.r.Header.Get("X-LOOL-WOPI-"+name))
+}
+
+// isCollabora looks for a header that Collabora sends with every save, also with a forced one.
+func (c *fileRequest) isCollabora() bool { return c.collaboraHeader("IsModifiedByUser") != "" }
 
 func sameTime(text string, t time.Time) bool {
 	parsed, err := time.Parse(time.RFC3339Nano, text)

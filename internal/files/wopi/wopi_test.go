@@ -89,7 +89,8 @@ func TestCollaboraOverwritesWithoutItsLock(t *testing.T) {
 	const byUser = "X-COOL-WOPI-IsModifiedByUser"
 	e.call(409, "PUT", "/contents", "mine", lockHeader, "l", byUser, "true", coolTime, seen)
 	e.call(200, "PUT", "/contents", "mine", lockHeader, "l", byUser, "true")
-	o.Stores("a.odt=mine [a.odt=other] [a.odt=one]")
+	e.call(200, "PUT", "/contents", "older", lockHeader, "l", "X-LOOL-WOPI-IsModifiedByUser", "false")
+	o.Stores("a.odt=older [a.odt=mine] [a.odt=other] [a.odt=one]")
 }
 
 func TestLastSaveOutlivesTheLogoutButNoRevocation(t *testing.T) {
