@@ -85,6 +85,8 @@ type Share struct {
 	Created time.Time
 	// Lapsed says that its issuer no longer manages the folder, so it gives nothing until it is shared again.
 	Lapsed bool
+
+	key string // of its shareRecord
 }
 
 // sharerHint says that an account may have shared something with a person or a group. It gives no right.
@@ -270,7 +272,9 @@ func (f *Files) SharesIn(top TopFolder, viewer *people.Person) (all []Share, _ e
 			if err != nil {
 				return nil, err
 			}
-			all = append(all, Share{recipient, recipient.LabelFor(viewer), s.Path, g.Access, g.Created, owner == ""})
+			all = append(all, Share{
+				recipient, recipient.LabelFor(viewer), s.Path, g.Access, g.Created, owner == "", s.Key,
+			})
 		}
 	}
 	return all, nil

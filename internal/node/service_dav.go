@@ -36,7 +36,7 @@ func (n *node) openDAV(context.Context) error {
 	})
 	mounts = append(mounts, nextcloud.Mounts(nextcloud.Options{
 		Files: n.files, People: n.people, Logins: n.appLogins, DAVURL: n.urls.DAVURL, ConsoleURL: n.urls.ConsoleURL,
-		Region: n.c.Region, Thumbnails: n.thumbnails,
+		Region: n.c.Region, Thumbnails: n.thumbnails, Language: console.Language, Now: n.clocks.NowOrLocal,
 	})...)
 	calendars := caldav.New(caldav.Options{
 		Calendars: n.calendars, Push: n.push, URL: n.urls.DAVURL, Language: console.Language,

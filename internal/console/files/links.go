@@ -14,8 +14,8 @@ import (
 
 // What people can choose for a link: how long it holds, and how many bytes it takes.
 var (
-	linkDays  = []int{1, 7, 30, 365}
-	linkSizes = []int64{100e6, 1e9, 10e9, 100e9}
+	linkDays  = []int{1, 7, files.DefaultLinkDays, files.MaxLinkDays}
+	linkSizes = []int64{100e6, files.DefaultLinkUploadBytes, 10e9, 100e9}
 )
 
 func createLink(c *request, at *spaces.Location) error {

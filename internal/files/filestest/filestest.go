@@ -51,7 +51,7 @@ func New(t *testing.T) *World {
 	node := func(p *storetest.Parts) Node {
 		all := people.New(people.Options{Store: p.Store, Catalog: p.Catalog, Passwords: hasher, Now: now})
 		return Node{p, all, files.New(files.Options{
-			Store: p.Store, Catalog: p.Catalog, People: all, Now: now,
+			Store: p.Store, Catalog: p.Catalog, People: all, Passwords: hasher, Now: now,
 			Spool: spool.New(t.TempDir(), 1<<20, files.SpoolBytes),
 		})}
 	}

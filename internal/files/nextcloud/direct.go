@@ -2,10 +2,8 @@ package nextcloud
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"net/http"
-	"net/url"
 	"strconv"
 
 	"grange/internal/files"
@@ -13,32 +11,14 @@ import (
 	"grange/internal/files/webdav"
 )
 
-// maxFormBytes is the longest body of an OCS request.
-const maxFormBytes = 16 << 10
-
-// readFileID finds "fileId" in the query, in a form (Android) or in JSON (iOS); 0: there is none.
-func readFileID(q *dav.Request) (files.FileID, error) {
-	body, err := q.ReadBody(maxFormBytes)
-	if err != nil {
-		return 0, err
-	}
-	var fields struct {
-		FileID json.Number `json:"fileId"`
-	}
-	if json.Unmarshal(body, &fields) != nil {
-		form, _ := url.ParseQuery(q.URL.RawQuery + "&" + string(body)) // what can be read is enough
-		fields.FileID = json.Number(form.Get("fileId"))
-	}
-	fileID, _ := strconv.ParseUint(string(fields.FileID), 10, 64)
-	return files.FileID(fileID), nil
-}
-
 // serveDirect gives the address from which a player can stream a file.
 func (s *server) serveDirect(ctx context.Context, q *dav.Request) error {
-	fileID, err := readFileID(q)
+	parameters, err := readParameters(q)
 	if err != nil {
 		return err
 	}
+	number, _ := strconv.ParseUint(parameters.Get("fileId"), 10, 64) // no file has the ID 0
+	fileID := files.FileID(number)
 	view, err := s.Files.OpenSyncView(ctx, q.Person, q.FilesRequest(s.Region))
 	if err != nil {
 		return files.WithoutNames(err)

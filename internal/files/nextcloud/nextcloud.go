@@ -1,5 +1,6 @@
 // Package nextcloud answers what Nextcloud's desktop and phone apps ask besides WebDAV: the server's status and
-// capabilities, the user's name and quota (OCS), the login flow, and previews. Package webdav serves their files.
+// capabilities, the user's name and quota (OCS), shares, the login flow, and previews. Package webdav serves their
+// files.
 //
 // docs/reference/nextcloud-apps.md lists the endpoints.
 package nextcloud
@@ -8,15 +9,18 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"grange/internal/files"
 	"grange/internal/files/dav"
 	"grange/internal/files/thumbnail"
 	"grange/internal/identity/applogin"
 	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
 )
 
 // The release of Nextcloud that the apps are told. They refuse old ones, and choose some requests by it.
@@ -35,6 +39,9 @@ type Options struct {
 	DAVURL, ConsoleURL func() string
 	// Region is what policies are told.
 	Region string
+	// Language finds a person's language by its code, for refusals.
+	Language func(code string) (phrase.Language, bool)
+	Now      func() time.Time
 }
 
 type server struct{ Options }
@@ -61,11 +68,17 @@ func (s *server) endpoints() []endpoint {
 	}
 	for _, ocs := range []string{"/ocs/v1.php", "/ocs/v2.php"} {
 		all = append(all,
-			endpoint{http.MethodGet, ocs + "/cloud/capabilities", true, serveCapabilities},
+			endpoint{http.MethodGet, ocs + "/cloud/capabilities", true, s.serveCapabilities},
 			endpoint{http.MethodGet, ocs + "/cloud/user", false, s.serveUser},
 			endpoint{http.MethodGet, ocs + "/cloud/users/", false, s.serveUser},
 			endpoint{http.MethodPost, ocs + "/apps/dav/api/v1/direct", false, s.serveDirect},
 			endpoint{http.MethodDelete, ocs + "/core/apppassword", false, s.deleteAppPassword},
+			endpoint{http.MethodGet, ocs + sharingPath + "/sharees", false, s.serveSharees},
+			endpoint{http.MethodGet, ocs + sharingPath + "/shares", false, s.shareEndpoint((*shareCall).listShares)},
+			endpoint{http.MethodPost, ocs + sharingPath + "/shares", false, s.shareEndpoint((*shareCall).createShare)},
+			endpoint{http.MethodGet, ocs + sharingPath + "/shares/", false, s.shareEndpoint((*shareCall).getShare)},
+			endpoint{http.MethodPut, ocs + sharingPath + "/shares/", false, s.shareEndpoint((*shareCall).changeShare)},
+			endpoint{http.MethodDelete, ocs + sharingPath + "/shares/", false, s.shareEndpoint((*shareCall).deleteShare)},
 		)
 	}
 	return all
@@ -74,9 +87,14 @@ func (s *server) endpoints() []endpoint {
 // Mounts returns the endpoints, at the top of the host and below dav.NextcloudFolder.
 func Mounts(o Options) (mounts []dav.Mount) {
 	s := &server{o}
+	byPrefix := map[string][]endpoint{}
+	for _, e := range s.endpoints() {
+		prefix := strings.TrimSuffix(e.path, "/") + "/"
+		byPrefix[prefix] = append(byPrefix[prefix], e)
+	}
 	for _, folder := range []string{"", dav.NextcloudFolder} {
-		for _, e := range s.endpoints() {
-			mounts = append(mounts, e.mount(folder))
+		for _, prefix := range slices.Sorted(maps.Keys(byPrefix)) {
+			mounts = append(mounts, mountEndpoints(folder+prefix, byPrefix[prefix]))
 		}
 		// The apps probe for many features. They must hear "not found", and never a refusal of their password.
 		for _, prefix := range []string{"/index.php/", "/ocs/"} {
@@ -88,21 +106,29 @@ func Mounts(o Options) (mounts []dav.Mount) {
 	return mounts
 }
 
-func (e endpoint) mount(folder string) dav.Mount {
-	prefix := folder + strings.TrimSuffix(e.path, "/") + "/"
+// mountEndpoints serves the endpoints at and below one path. It is public only if all of them are.
+func mountEndpoints(prefix string, endpoints []endpoint) dav.Mount {
 	return dav.Mount{
-		Name: "nextcloud", Prefix: prefix, Public: e.public, Nextcloud: true,
+		Name: "nextcloud", Prefix: prefix, Nextcloud: true,
+		Public: !slices.ContainsFunc(endpoints, func(e endpoint) bool { return !e.public }),
 		Serve: func(ctx context.Context, q *dav.Request) error {
 			below := strings.TrimPrefix(strings.TrimSuffix(q.URL.Path, "/")+"/", prefix)
-			switch {
-			case (below != "") != strings.HasSuffix(e.path, "/"):
-				return serveUnknown(ctx, q)
-			case q.Method != e.method && (q.Method != http.MethodHead || e.method != http.MethodGet):
-				q.W.Header().Set("Allow", e.method)
-				return dav.ErrMethod
-			}
 			q.SetPathValue("below", strings.TrimSuffix(below, "/"))
-			return e.serve(ctx, q)
+			var allowed []string
+			for _, e := range endpoints {
+				switch {
+				case (below != "") != strings.HasSuffix(e.path, "/"):
+				case q.Method == e.method, q.Method == http.MethodHead && e.method == http.MethodGet:
+					return e.serve(ctx, q)
+				default:
+					allowed = append(allowed, e.method)
+				}
+			}
+			if allowed == nil {
+				return serveUnknown(ctx, q)
+			}
+			q.W.Header().Set("Allow", strings.Join(allowed, ", "))
+			return dav.ErrMethod
 		},
 	}
 }

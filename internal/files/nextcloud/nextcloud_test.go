@@ -20,6 +20,7 @@ import (
 	"grange/internal/files/webdav"
 	"grange/internal/identity/applogin"
 	"grange/internal/identity/people"
+	"grange/internal/lib/phrase"
 )
 
 const (
@@ -45,6 +46,7 @@ func newPhoneApp(t *testing.T) *phoneApp {
 		mounts := nextcloud.Mounts(nextcloud.Options{
 			Files: n.Files, People: n.People, Logins: a.logins, Thumbnails: thumbnail.New(thumbnail.Options{}),
 			DAVURL: func() string { return davURL }, ConsoleURL: func() string { return consoleURL },
+			Language: func(string) (phrase.Language, bool) { return phrase.English(), true }, Now: now,
 		})
 		mounts = append(mounts, webdav.NextcloudMounts(n.Files, "")...)
 		a.nodes = append(a.nodes, dav.New(dav.Options{People: n.People, Mounts: mounts}))

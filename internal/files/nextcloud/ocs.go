@@ -13,6 +13,7 @@ import (
 
 	"grange/internal/files"
 	"grange/internal/files/dav"
+	"grange/internal/files/webdav"
 	"grange/internal/identity/people"
 )
 
@@ -57,6 +58,10 @@ func toXML(name string, value any) *dav.Element {
 		for _, member := range value {
 			e.Children = append(e.Children, toXML("element", member))
 		}
+	case []object:
+		for _, member := range value {
+			e.Children = append(e.Children, toXML("element", member))
+		}
 	case bool:
 		if value {
 			e.Text = "1"
@@ -69,7 +74,7 @@ func toXML(name string, value any) *dav.Element {
 
 // serveCapabilities tells the apps which features to offer. The Android app fails on a section that lacks one of the
 // fields "pollinterval", "resharing" and "bigfilechunking".
-func serveCapabilities(_ context.Context, q *dav.Request) error {
+func (s *server) serveCapabilities(_ context.Context, q *dav.Request) error {
 	return sendOCS(q, object{
 		"version": object{
 			"major": majorVersion, "minor": 0, "micro": 0, "string": versionString, "edition": "", "extendedSupport": false,
@@ -82,7 +87,14 @@ func serveCapabilities(_ context.Context, q *dav.Request) error {
 				"bigfilechunking": true, "undelete": true, "versioning": true, "blacklisted_files": []string{},
 				"chunked_upload": object{"max_size": 100 << 20, "max_parallel_count": 5},
 			},
-			"files_sharing": object{"api_enabled": false, "resharing": false, "public": object{"enabled": false}},
+			"files_sharing": object{
+				"api_enabled": true, "resharing": false, "group_sharing": true, "default_permissions": webdav.ReadPermission,
+				"public": object{
+					"enabled": s.ConsoleURL() != "", "multiple_links": true, "upload": true, "upload_files_drop": true,
+					"password":    object{"enforced": false, "askForOptionalPassword": false},
+					"expire_date": object{"enabled": true, "days": files.DefaultLinkDays, "enforced": false},
+				},
+			},
 		},
 	})
 }

@@ -24,10 +24,14 @@ type syncListing struct {
 	*listing
 	view  *files.SyncView
 	login string // of the person who asks
+	// shares are by tree and path: see sharesOf.
+	shares map[*files.Tree]map[string][]files.SyncShare
 }
 
 func (c *call) newSyncListing(ctx context.Context, plain *listing) *syncListing {
-	l := &syncListing{listing: plain, view: c.view, login: c.Person.Name}
+	l := &syncListing{
+		listing: plain, view: c.view, login: c.Person.Name, shares: map[*files.Tree]map[string][]files.SyncShare{},
+	}
 	l.override = func(i *files.Info, name xml.Name) (*dav.Element, bool, error) { return l.syncProperty(ctx, i, name) }
 	return l
 }
@@ -93,6 +97,14 @@ func (l *syncListing) syncProperty(
 			return nil, true, nil
 		}
 		return dav.E(name.Space, name.Local, dav.E(name.Space, "checksum").WithText(i.Checksum)), true, nil
+	case name.Space == dav.NSOwnCloud && name.Local == "share-types":
+		e, err = l.shareTypes(ctx, i.Path)
+		return e, true, err
+	case name.Space == dav.NSNextcloud && name.Local == "sharees":
+		e, err = l.sharees(ctx, i.Path)
+		return e, true, err
+	case name == sharePermissionsName:
+		text = l.sharePermissions(i.Path)
 	case name.Space == dav.NSOwnCloud:
 		text, err = l.ownCloudProperty(ctx, i, name.Local)
 	case name.Space == dav.NSNextcloud:
@@ -204,12 +216,16 @@ func (l *syncListing) nextcloudProperty(ctx context.Context, i *files.Info, name
 	return "", nil
 }
 
-// permissions spells what the person may do with a path: G read, S shared with her, W write a file, C and K create
-// files and folders in it, D delete, N rename, V move. An app deletes its copy of a file without G, so all have it.
+// permissions spells what the person may do with a path: G read, S shared with her, R share, W write a file, C and K
+// create files and folders in it, D delete, N rename, V move. An app deletes its copy of a file without G, so all have
+// it.
 func (l *syncListing) permissions(path string) string {
 	tree, letters := l.in.tree, "G"
 	if tree.Top().Kind == files.SharedFolder {
 		letters = "SG"
+	}
+	if l.mayShare(path) {
+		letters = "RG"
 	}
 	if path != "" && tree.May(access.DeleteObject, path) == nil {
 		letters += "DNV"

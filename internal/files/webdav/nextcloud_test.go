@@ -163,7 +163,7 @@ func TestRootIsTheHomeFolderWithTheOthersInIt(t *testing.T) {
 	a.ask(201, "PUT choir/score", "for all")
 	a.lists("", "InstantUpload/", "adas/", "choir/", "more/", "note")
 	a.has(a.do(200, "GET choir/score", ""), "for all")
-	if got := a.list("")["choir/"].Permissions; got != "GCK" {
+	if got := a.list("")["choir/"].Permissions; got != "RGCK" {
 		t.Errorf("a mount has the permissions %q", got)
 	}
 	a.ask(403, "DELETE choir", "")
