@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"grange/internal/console/shell"
 	"grange/internal/console/shell/picker"
 	"grange/internal/console/shell/spaces"
@@ -32,10 +34,12 @@ type Options struct {
 type App struct {
 	Options
 	skipping sync.Mutex // see sendArchive
+	// documentReaders lets one preview be read at a time, since each can take a core and tens of megabytes.
+	documentReaders *semaphore.Weighted
 }
 
 // New returns the application. It starts nothing.
-func New(o Options) *App { return &App{Options: o} }
+func New(o Options) *App { return &App{Options: o, documentReaders: semaphore.NewWeighted(1)} }
 
 // Application returns what the shell needs to serve the pages.
 func (a *App) Application() shell.Application {

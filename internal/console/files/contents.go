@@ -156,9 +156,14 @@ func sendContent(c *request) error {
 		c.DescribeContent(at.Name()+".zip", shell.FilePreview{})
 		c.Writer.Header().Set("Content-Type", "application/zip")
 		err = c.sendArchive(at)
+	case c.Param(renderParam) != "" && isPDF(at.Path):
+		err = c.sendPDFViewer(at)
 	case c.Param(renderParam) != "":
 		err = c.sendRenderedText(at)
 	default:
+		if isPDF(at.Path) {
+			c.allowPDFViewer()
+		}
 		c.AllowCaching(shell.CacheRevalidated)
 		c.DescribeContent(at.Name(), shell.PreviewOf(at.Path))
 		err = c.sendFile(at)

@@ -9,6 +9,7 @@ import (
 	"grange/internal/files"
 	"grange/internal/files/textfile"
 	"grange/internal/files/thumbnail"
+	"grange/internal/lib/document"
 	"grange/internal/lib/id"
 	"grange/internal/store"
 	"grange/internal/store/access"
@@ -27,6 +28,10 @@ type filePage struct {
 	Dialog             string // as in folderPage
 	// CanUndo says that she has replaced the file herself, in a share whose history she may not see.
 	CanUndo bool
+	// Document is the content of a text document or a spreadsheet. Unreadable may say why there is none.
+	Document   *documentPreview
+	Unreadable string
+	PDFViewer  string // the URL for browsers that have no viewer
 }
 
 // Action is the URL of a form about the file.
@@ -76,14 +81,25 @@ func showFile(c *request, at *spaces.Location, rights entryRights) error {
 }
 
 func (c *request) addPreview(p *filePage, o *store.Object) (err error) {
-	if p.Preview, err = c.previewURL(p.Location, &o.Version); err != nil || !isText(p.Path) {
+	if document.HasStructure(p.Path) {
+		if err := c.addDocument(p, o); err != nil || p.Document != nil {
+			return err
+		}
+	}
+	if p.Preview, err = c.previewURL(p.Location, &o.Version); err != nil {
 		return err
 	}
-	document, err := c.readText(o)
+	if isPDF(p.Path) {
+		p.PDFViewer = c.pdfViewerURL(p.Preview)
+	}
+	if !isText(p.Path) {
+		return nil
+	}
+	text, err := c.readText(o)
 	if errors.Is(err, textfile.ErrTooLarge) || errors.Is(err, textfile.ErrNotText) {
 		return nil // the browser shows what it can
 	}
-	if err == nil && (isMarkdown(p.Path) || document.Encoding != textfile.UTF8) {
+	if err == nil && (isMarkdown(p.Path) || text.Encoding != textfile.UTF8) {
 		p.Preview += "&" + renderParam + "=1"
 	}
 	return err

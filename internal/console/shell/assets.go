@@ -91,11 +91,21 @@ func (c *Request) SendAsset(name string) error {
 var kinds = map[string]string{
 	".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml",
 	".png": "image/png", ".woff2": "font/woff2", ".wasm": "application/wasm", ".txt": "text/plain; charset=utf-8",
-	".gz": "application/gzip",
+	".gz": "application/gzip", ".pfb": "application/octet-stream",
 }
 
 // decoderPolicy is the content security policy of heic-worker.js, the one script that may compile WebAssembly.
 const decoderPolicy = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; connect-src 'self'"
+
+// describePDFViewerAsset lets the PDF viewer's frame, which has no origin, load an asset. PDF.js is stored compressed
+// and sent so, since every browser that can run it accepts gzip.
+func describePDFViewerAsset(h http.Header, hashedName string) {
+	h.Set("Access-Control-Allow-Origin", "*")
+	if withHash, ok := strings.CutSuffix(hashedName, ".gz"); ok {
+		h.Set("Content-Encoding", "gzip")
+		h.Set("Content-Type", kinds[path.Ext(strings.TrimSuffix(withHash, path.Ext(withHash)))])
+	}
+}
 
 // ServeHTTP implements http.Handler.
 func (a *assets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -112,5 +122,8 @@ func (a *assets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	h.Set("Cache-Control", "public, max-age=31536000, immutable")
 	h.Set("Content-Type", kinds[path.Ext(name)])
+	if strings.HasPrefix(name, "pdf") {
+		describePDFViewerAsset(h, name)
+	}
 	http.ServeContent(w, r, name, time.Time{}, bytes.NewReader(raw))
 }

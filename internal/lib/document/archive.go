@@ -205,7 +205,7 @@ func (e element) isTrue(name string) bool {
 	return e.attribute(name) == "1" || e.attribute(name) == "true"
 }
 
-// xmlReader walks an XML part. It counts unpacked bytes, so that neither a ZIP bomb nor one endless tag fills the memory.
+// xmlReader walks an XML part. It counts unpacked bytes, against ZIP bombs and endless tags.
 type xmlReader struct {
 	archive           *archive
 	in                *bufio.Reader

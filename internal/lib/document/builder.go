@@ -26,13 +26,15 @@ type builder struct {
 	bytes, items int
 }
 
-func newBuilder(o Options) *builder {
-	within := func(chosen, own int) int {
-		if chosen <= 0 {
-			return own
-		}
-		return min(chosen, own)
+func within[T ~int | ~int64](chosen, own T) T {
+	if chosen <= 0 {
+		return own
 	}
+	return min(chosen, own)
+}
+
+func newBuilder(o Options) *builder {
+	o.Timeout = within(o.Timeout, maxTime)
 	o.MaxBytes = within(o.MaxBytes, maxTextBytes)
 	o.MaxItems = within(o.MaxItems, maxItems)
 	o.MaxRows = within(o.MaxRows, maxItems)
@@ -82,6 +84,18 @@ func (b *builder) addSheet(name string) (*Sheet, error) {
 	}
 	b.document.Sheets = append(b.document.Sheets, Sheet{Name: strings.Clone(cutText(name, maxNameBytes))})
 	return &b.document.Sheets[len(b.document.Sheets)-1], nil
+}
+
+// skipsSheet reports whether the cells of the last added sheet are not wanted.
+func (b *builder) skipsSheet() bool { return b.OnlySheet > 0 && b.OnlySheet != len(b.document.Sheets) }
+
+// endOfSheet lets the sheets after a chosen one be listed when that one has used up the limits.
+func (b *builder) endOfSheet(err error) error {
+	if b.OnlySheet > 0 && errors.Is(err, errFull) {
+		b.document.Truncated = true
+		return nil
+	}
+	return err
 }
 
 // appendCell appends a cell to those of a row, unless it is blank, out of order or too far right.

@@ -36,7 +36,7 @@ func IsUnreadable(err error) bool {
 		errors.Is(err, ErrUnsupported) || panics.Is(err)
 }
 
-const timeout = 20 * time.Second
+const maxTime = 20 * time.Second
 
 type fileFormat int
 
@@ -75,7 +75,7 @@ func HasStructure(name string) bool {
 func Text(ctx context.Context, name string, r io.ReaderAt, size int64, maxBytes int) (string, error) {
 	maxBytes = max(0, maxBytes)
 	var text string
-	err := guard(ctx, r, size, func(ctx context.Context, src *source) (found bool, err error) {
+	err := guard(ctx, r, size, maxTime, func(ctx context.Context, src *source) (found bool, err error) {
 		switch formatOf(name) {
 		case plainFormat, csvFormat:
 			text, _, err = readPlain(src, maxBytes)
@@ -106,6 +106,10 @@ type Options struct {
 	MaxRows, MaxColumns int
 	// Language is "en" or "fr". An xlsx file leaves decimal marks, names of months and the default date to its reader.
 	Language string
+	// OnlySheet counts from 1. The other sheets then have only their names.
+	OnlySheet int
+	// Timeout bounds the time.
+	Timeout time.Duration
 
 	includeHidden bool
 }
@@ -113,7 +117,7 @@ type Options struct {
 // Read returns the structure of a text document or a spreadsheet.
 func Read(ctx context.Context, name string, r io.ReaderAt, size int64, o Options) (*Document, error) {
 	b := newBuilder(o)
-	err := guard(ctx, r, size, func(ctx context.Context, src *source) (found bool, err error) {
+	err := guard(ctx, r, size, b.Timeout, func(ctx context.Context, src *source) (found bool, err error) {
 		switch formatOf(name) {
 		case csvFormat:
 			err = readCSV(src, b)
@@ -133,7 +137,10 @@ func Read(ctx context.Context, name string, r io.ReaderAt, size int64, o Options
 
 // guard runs a reader under the time limit, and decides what its error means. A limit is no error if the reader has
 // found text before it. An empty file is an empty document.
-func guard(ctx context.Context, r io.ReaderAt, size int64, read func(context.Context, *source) (bool, error)) error {
+func guard(
+	ctx context.Context, r io.ReaderAt, size int64, timeout time.Duration,
+	read func(context.Context, *source) (bool, error),
+) error {
 	if size <= 0 {
 		return nil
 	}
@@ -246,7 +253,8 @@ type SheetCell struct {
 
 // IsEmpty reports whether there is nothing to show.
 func (d *Document) IsEmpty() bool {
-	return len(d.Blocks)+len(d.Notes) == 0 && !slices.ContainsFunc(d.Sheets, func(s Sheet) bool { return len(s.Rows) > 0 })
+	hasRows := func(s Sheet) bool { return len(s.Rows) > 0 }
+	return len(d.Blocks)+len(d.Notes) == 0 && !slices.ContainsFunc(d.Sheets, hasRows)
 }
 
 func (d *Document) text() string {

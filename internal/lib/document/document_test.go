@@ -165,6 +165,18 @@ func TestSheetsLeaveOutWhatIsHiddenOrBeyondTheLimits(t *testing.T) {
 	}
 }
 
+func TestOneSheetIsReadAndAllAreListed(t *testing.T) {
+	sheet := func(name string) string {
+		return `<table name="` + name + `"><table-row number-rows-repeated="9"><table-cell><p>` + name +
+			`</p></table-cell></table-row></table>`
+	}
+	file := odfOf("", "<spreadsheet>"+sheet("a")+sheet("b")+sheet("c")+"</spreadsheet>")
+	got := mustRead(t, "a.ods", file, Options{OnlySheet: 2, MaxItems: 1})
+	if len(got.Sheets) != 3 || got.text() != "b\nb\nb" || !got.Truncated {
+		t.Errorf("got %+v", got)
+	}
+}
+
 func TestRarerPartsOfDocuments(t *testing.T) {
 	item := func(level int, text string) string {
 		return fmt.Sprintf(`<p><pPr><numPr><ilvl val="%d"/><numId val="1"/></numPr></pPr><r><t>%s</t></r></p>`, level, text)

@@ -21,10 +21,10 @@ func (r *odfReader) readSheets(x *xmlReader) error {
 			return nil
 		}
 		sheet, err := r.addSheet(e.attribute("name"))
-		if err != nil {
+		if err != nil || r.skipsSheet() {
 			return err
 		}
-		return r.readRows(x, &odsSheet{Sheet: sheet})
+		return r.endOfSheet(r.readRows(x, &odsSheet{Sheet: sheet}))
 	})
 }
 

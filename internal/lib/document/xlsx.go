@@ -145,6 +145,10 @@ type xlsxSheet struct {
 }
 
 func (r *xlsxReader) readSheet(a *archive, name, part string) error {
+	sheet, err := r.addSheet(name)
+	if err != nil || r.skipsSheet() {
+		return err
+	}
 	related, err := a.relationships(part)
 	if err != nil {
 		return err
@@ -152,10 +156,6 @@ func (r *xlsxReader) readSheet(a *archive, name, part string) error {
 	omitted := &r.document.Omitted
 	omitted.Pictures = omitted.Pictures || targetOf(related, "drawing") != ""
 	omitted.Comments = omitted.Comments || targetOf(related, "comments") != ""
-	sheet, err := r.addSheet(name)
-	if err != nil {
-		return err
-	}
 	s := &xlsxSheet{Sheet: sheet}
 	err = a.read(part, func(x *xmlReader, _ element) error {
 		return x.children(func(list element) error {
@@ -176,7 +176,7 @@ func (r *xlsxReader) readSheet(a *archive, name, part string) error {
 	if errors.Is(err, errPartFull) {
 		return nil
 	}
-	return err
+	return r.endOfSheet(err)
 }
 
 func (r *xlsxReader) readRow(x *xmlReader, row element, s *xlsxSheet) error {
