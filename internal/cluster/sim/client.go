@@ -53,7 +53,9 @@ func (c *client) begin() {
 	w.check.lastOp++
 	c.busy = w.check.lastOp
 	use := c.useRegister
-	if w.cfg.Index {
+	if w.cfg.Tree {
+		use = c.useTree
+	} else if w.cfg.Index {
 		use = c.useIndex
 	}
 	giveUp := use(n, c.busy)

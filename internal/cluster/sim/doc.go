@@ -28,7 +28,8 @@
 // one sequence. What they saw is checked under porcupine, by the models that the clusters between towns use (packages
 // itemtest and history). Clients go on to other items every two seconds, and of a write without an answer the
 // simulation knows whether and when it was carried out: so each search for an order is short. Besides, no watch may
-// sleep while its node has news for it.
+// sleep while its node has news for it. With [Config.Tree] they convert a bucket, and move, delete and restore its
+// folders, often across each other. A map of paths follows the log, and each result and listing must agree with it.
 //
 // [Broken] switches single rules of the driver off. A simulator that does not notice is too weak: that is what the
 // negative controls in the tests check. The switches live in this package's disks and nodes; only those for the rules

@@ -83,6 +83,8 @@ type indexWrite struct {
 	at      time.Duration // when it came
 	// settle takes into the history what came of the command, and when that was known. nil: it is there already.
 	settle func(at time.Duration, r index.Result) error
+	// state is the place in treeHistory.states that the command has led to.
+	state int
 }
 
 // write gives a command to the index.
@@ -92,6 +94,7 @@ func (c *client) write(n *node, x *indexWrite) {
 	n.propose(indexCommand(x.op, x.command), func(d core.Done) {
 		if d.Err == nil {
 			k.acknowledged(n, x.op)
+			k.index.tree.known = max(k.index.tree.known, x.state)
 		}
 		c.end(x.op, func() {
 			if d.Err == nil {
@@ -108,6 +111,7 @@ type indexHistory struct {
 	objects []history.Op
 	writes  []*indexWrite
 	results map[uint64]indexResult // of writes, by their operations
+	tree    treeHistory
 }
 
 // find is a write; nil when no client gave it.
@@ -137,6 +141,9 @@ func (k *checker) applyToIndex(op uint64, b kv.Batch, apply func() ([]byte, erro
 	if result, err = apply(); err == nil {
 		k.forgotten(deletions, b)
 		k.index.results[op] = indexResult{k.w.now, result}
+		if k.w.cfg.Tree {
+			k.applyToTreeModel(k.index.find(op), result, b)
+		}
 	}
 	return result, err
 }

@@ -39,3 +39,30 @@ func TestEachBrokenRuleOfTheIndexIsNoticed(t *testing.T) {
 		})
 	}
 }
+
+func onTree(cfg Config) Config {
+	cfg.Tree = true
+	return cfg
+}
+
+func TestEachBrokenRuleOfATreeIsNoticed(t *testing.T) {
+	for name, broken := range map[string]Broken{
+		"a read without a barrier":                             {ReadWithoutBarrier: true},
+		"an index that remembers what a snapshot has replaced": {RememberedRows: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if !apart(t) {
+				return
+			}
+			for seed := uint64(1); seed <= 100; seed++ {
+				cfg := onTree(onIndex(stormy(seed, 3)))
+				cfg.Broken = broken
+				if _, err := run(t, varied(cfg)); err != nil {
+					t.Logf("noticed with seed %d: %.120v", seed, err)
+					return
+				}
+			}
+			t.Error("not noticed in 100 seeds")
+		})
+	}
+}

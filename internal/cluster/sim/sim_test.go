@@ -45,6 +45,7 @@ var worlds = []world{
 	{"index-moving-members", 300, func(seed uint64) Config { return onIndex(moving(seed)) }},
 	{"index-default-and-learners", 300, func(seed uint64) Config { return busyIndex(leased(seed, 5, 2)) }},
 	{"index-default-moving-members", 200, func(seed uint64) Config { return busyIndex(leasedMoving(seed)) }},
+	{"tree-moving-members", 200, func(seed uint64) Config { return onTree(busyIndex(leasedMoving(seed))) }},
 }
 
 // busyIndex is a default world whose clients work on the index without a rest, so that they meet.
@@ -91,6 +92,7 @@ func run(t *testing.T, cfg Config) (*World, error) {
 type tally struct {
 	runs, ops, snapshots, resumed, changes, joint, wipes, restores, readers, leased int
 	told, refused                                                                   int // watches and writes of items
+	crossed, undeleted                                                              int // folders of a tree
 }
 
 // add runs one seed and counts what happened in it. It ends the test at the first violation.
@@ -110,6 +112,8 @@ func (y *tally) add(t *testing.T, kind world, seed uint64) {
 	y.restores += w.check.restores
 	y.readers += w.check.barriers
 	y.leased += w.check.leased
+	y.crossed += w.check.index.tree.crossed
+	y.undeleted += w.check.index.tree.undeleted
 	for _, o := range w.check.index.items {
 		if o.Changes && slices.Contains(o.Of[:], true) {
 			y.told++
@@ -197,7 +201,10 @@ func surviveStorms(t *testing.T, kind world, process uint64) {
 	if kind.config(1).Nodes > 2 && *fromFlag == 1 && (sum.snapshots < 10 || sum.resumed == 0) {
 		t.Error("hardly a snapshot was sent: the faults are too mild")
 	}
-	if kind.config(1).Index && min(sum.told, sum.refused) < sum.runs {
+	if kind.config(1).Tree && min(sum.crossed, sum.undeleted) < sum.runs {
+		t.Errorf("only %d moves crossed, and %d folders were restored: clients do not meet", sum.crossed, sum.undeleted)
+	}
+	if kind.config(1).Index && !kind.config(1).Tree && min(sum.told, sum.refused) < sum.runs {
 		t.Error("hardly a watch heard of anything, or hardly a condition did not hold: clients do not meet")
 	}
 	if kind.config(1).Spares > 0 && 5*min(sum.changes, sum.joint, sum.wipes) < sum.runs {

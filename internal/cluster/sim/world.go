@@ -26,6 +26,7 @@ type Config struct {
 	OldNodes NodeSet // run a program that knows no pulses
 	Idle     bool    // while faults happen, clients often write nothing for seconds
 	Index    bool    // clients work on items and objects of the index, not on registers
+	Tree     bool    // with Index: they work on the files and folders of a tree instead
 }
 
 // Broken switches rules off, to see that it is noticed.
