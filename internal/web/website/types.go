@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	openDocument  = "application/vnd.oasis.opendocument."
+	odfTypePrefix = "application/vnd.oasis.opendocument."
 	officeOpenXML = "application/vnd.openxmlformats-officedocument."
 )
 
@@ -30,8 +30,8 @@ var types = map[string]string{
 	".heic": "image/heic", ".heif": "image/heif", ".tif": "image/tiff", ".tiff": "image/tiff", ".dng": "image/x-adobe-dng",
 	".m4v": "video/mp4", ".3gp": "video/3gpp", ".mkv": "video/x-matroska", ".avi": "video/x-msvideo",
 	".mpg": "video/mpeg", ".mpeg": "video/mpeg", ".aac": "audio/aac", ".amr": "audio/amr", ".rtf": "application/rtf",
-	".odt": openDocument + "text", ".ods": openDocument + "spreadsheet", ".odp": openDocument + "presentation",
-	".odg": openDocument + "graphics", ".docx": officeOpenXML + "wordprocessingml.document",
+	".odt": odfTypePrefix + "text", ".ods": odfTypePrefix + "spreadsheet", ".odp": odfTypePrefix + "presentation",
+	".odg": odfTypePrefix + "graphics", ".docx": officeOpenXML + "wordprocessingml.document",
 	".xlsx": officeOpenXML + "spreadsheetml.sheet", ".pptx": officeOpenXML + "presentationml.presentation",
 	".doc": "application/msword", ".xls": "application/vnd.ms-excel", ".ppt": "application/vnd.ms-powerpoint",
 }
