@@ -70,7 +70,7 @@ func isMemberFolder(b *catalog.Bucket) bool {
 func (f *Files) convertFolder(ctx context.Context, b *catalog.Bucket) error {
 	state, err := f.o.Store.State(ctx, b)
 	done := state.Tree.Stage == engine.Tree
-	if err != nil || done && hasIDs(b) {
+	if err != nil || done && HasIDs(b) {
 		return err
 	}
 	for !done {

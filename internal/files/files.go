@@ -80,6 +80,7 @@ type Files struct {
 	largeListings *semaphore.Weighted
 	drafts        *admission.Allotment // KiB of the spool
 	paths         *lru.Cache[pathKey, string]
+	movesReleased chan struct{} // wakes RunMoves
 }
 
 // New puts Files together. It starts nothing.
@@ -92,6 +93,7 @@ func New(o Options) *Files {
 		largeListings: semaphore.NewWeighted(maxLargeListings),
 		drafts:        admission.NewAllotment(SpoolBytes>>10, SpoolBytes>>12),
 		paths:         newPathCache(),
+		movesReleased: make(chan struct{}, 1),
 	}
 	return f
 }

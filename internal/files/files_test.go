@@ -49,6 +49,10 @@ func newFlatWorld(t *testing.T, paths ...string) *world {
 
 func newWorldOn(t *testing.T, parts *storetest.Parts, paths ...string) *world {
 	t.Parallel()
+	return newSerialWorld(t, parts, paths...)
+}
+
+func newSerialWorld(t *testing.T, parts *storetest.Parts, paths ...string) *world {
 	w, hasher := &world{T: t, tick: func() {}}, password.NewInsecureHasher()
 	now := func() time.Time { return time.Now().Add(w.passed) }
 	w.Files = New(Options{

@@ -85,8 +85,8 @@ func (s *shareRecord) hasEnded(now time.Time) bool { return !s.Ends.IsZero() && 
 // isInForce reports whether the share leads to something, as far as the catalog knows.
 func (s *shareRecord) isInForce(now time.Time) bool { return !s.hasEnded(now) && s.Missing.IsZero() }
 
-// hasIDs is folderRecord.HasIDs.
-func hasIDs(b *catalog.Bucket) bool {
+// HasIDs reports whether a bucket, read with its documents, is a folder whose files have lasting ids.
+func HasIDs(b *catalog.Bucket) bool {
 	record, err := readFolderRecord(b)
 	return err == nil && record.HasIDs
 }

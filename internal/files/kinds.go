@@ -96,6 +96,10 @@ func (f *Files) Kinds() userdata.Kinds {
 			Buckets: &userdata.Buckets{Pattern: syncBuckets, Service: "other services", IsUnused: userdata.AlwaysUnused},
 			Rows:    userdata.RowsIn(syncBuckets, "", userdata.Opaque("change/"), userdata.Opaque("id/"), seenRecords),
 		}, userdata.WithAccount),
+		userdata.TransientKind("file-move", "Unfinished moves of files", userdata.Storage{
+			Buckets: &userdata.Buckets{Pattern: moveJobsBucket},
+			Rows:    userdata.RowsIn(moveJobsBucket, "", moveJobs, movePages),
+		}, userdata.EraseFunc(f.eraseMoves)),
 		userdata.TransientKind("upload-chunk", "Unfinished uploads",
 			userdata.Storage{Buckets: &userdata.Buckets{Pattern: chunksBucket}}, userdata.EraseFunc(f.eraseChunks)),
 	}

@@ -46,17 +46,11 @@ func (t *Tree) moveAtOnce(ctx context.Context, x *Transfer) (err error) {
 }
 
 func (t *Tree) moveFolderAtOnce(ctx context.Context, x *Transfer) error {
-	if !t.keepsIDs(x) || t.hasPolicy() {
+	if !t.keepsIDs(x) || t.hasPolicy() || x.isRepeated {
 		return store.ErrNotAtomic
 	}
 	if within(t.Key(x.From), x.Into.Key(x.To)) {
 		return ErrNotFound // since the folder above it was found to be free
-	}
-	if x.Replace != nil {
-		// The destination may hold the half of this folder that an earlier try has moved file by file.
-		if source, err := t.Stat(ctx, x.From); source == nil || source.movingTo == x.destination() {
-			return cmp.Or(err, store.ErrNotAtomic)
-		}
 	}
 	_, err := t.store.Move(ctx, t.Bucket, object.Move{
 		From: t.Key(x.From), To: x.Into.Key(x.To), Replace: x.Replace != nil && IsFolder(x.Replace.Path),

@@ -124,7 +124,7 @@ func TestConversionKeepsVersionsSharesAndLiveLinks(t *testing.T) {
 	folderID := w.shareWith(bob, "a/", ReadAccess)
 	w.is(second(w.o.Store.DeleteObject(ctx, w.tree().Bucket, store.DeleteOptions{Key: "gone"})), nil)
 	w.is(w.tree().Delete(ctx, "old/"), nil)
-	if w.is(w.ConvertFolders(ctx), nil); hasIDs(w.tree().Bucket) {
+	if w.is(w.ConvertFolders(ctx), nil); HasIDs(w.tree().Bucket) {
 		t.Fatal("a bucket is converted before format 6")
 	}
 

@@ -3,14 +3,17 @@ package files
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"grange/internal/cluster/index/object"
 	"grange/internal/lib/barrier"
+	"grange/internal/lib/format"
 	"grange/internal/lib/phrase"
 	"grange/internal/lib/quorum"
 	"grange/internal/store"
@@ -42,6 +45,8 @@ type Batch struct {
 	Folder string
 	Move   bool
 	Clash  ClashPolicy
+	// Wait is how long to wait for a move to another top-level folder; 0: until it ends.
+	Wait time.Duration
 }
 
 // Failure is an item of a selection that an operation failed for. Of a folder, a part may have been done.
@@ -58,6 +63,8 @@ type BatchResult struct {
 	Clashes []string
 	// Replaceable says that all clashes are between two files, and that the destination keeps earlier versions.
 	Replaceable bool
+	// GoesOn says that the move has not ended within Batch.Wait. Files.Moves tells how far it is.
+	GoesOn bool
 }
 
 // outermost sorts paths, and drops repetitions and what is inside a folder among them.
@@ -70,8 +77,8 @@ func outermost(paths []string) (kept []string) {
 	return kept
 }
 
-// TransferBatch moves or copies a selection. An error means that nothing was changed. It replaces only what the
-// policy says, also if a file appears in the destination meanwhile.
+// TransferBatch moves or copies a selection. An error means that nothing was changed, or that an outage holds up
+// the job of a move. It replaces only what the policy says, also if a file appears in the destination meanwhile.
 func (t *Tree) TransferBatch(ctx context.Context, b Batch) (*BatchResult, error) {
 	transfers, err := t.planBatch(ctx, b)
 	if err != nil {
@@ -86,11 +93,43 @@ func (t *Tree) TransferBatch(ctx context.Context, b Batch) (*BatchResult, error)
 	for i, x := range transfers {
 		paths[i] = x.From
 	}
-	result.Failures = forEachPath(ctx, paths, func(ctx context.Context, i int) error {
-		return t.Transfer(ctx, transfers[i])
-	})
+	if b.Move && b.Into.Bucket.ID != t.Bucket.ID && t.files.o.People.HasFormat(format.Six) {
+		err = t.moveBatchByJob(ctx, transfers, paths, b.Wait, result)
+	} else {
+		result.Failures = forEachPath(ctx, paths, func(ctx context.Context, i int) error {
+			return t.Transfer(ctx, transfers[i])
+		})
+	}
 	result.Done = len(transfers) - len(result.Failures)
-	return result, nil
+	return result, err
+}
+
+// moveBatchByJob makes one job of the transfers that pass their checks.
+func (t *Tree) moveBatchByJob(
+	ctx context.Context, transfers []*Transfer, paths []string, wait time.Duration, result *BatchResult,
+) error {
+	isReady := make([]bool, len(transfers))
+	result.Failures = forEachPath(ctx, paths, func(ctx context.Context, i int) error {
+		_, err := t.prepareTransfer(ctx, transfers[i])
+		if err == nil && IsFolder(paths[i]) {
+			err = t.keepFolder(ctx, paths[i])
+		}
+		isReady[i] = err == nil
+		return err
+	})
+	var ready []*Transfer
+	for i, x := range transfers {
+		if isReady[i] {
+			ready = append(ready, x)
+		}
+	}
+	if len(ready) == 0 {
+		return nil
+	}
+	failures, goesOn, err := t.moveByJob(ctx, rand.Text(), ready, wait)
+	result.Failures = append(result.Failures, failures...)
+	result.GoesOn = goesOn
+	return err
 }
 
 // planBatch checks the destination, and makes a transfer for each item. Its Replace is what has the name there.

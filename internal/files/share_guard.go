@@ -101,7 +101,7 @@ func (s GuardedStore) DeleteObject(
 	if err != nil {
 		return store.DeleteResult{}, err
 	}
-	o.SetAside = setAside && hasIDs(b)
+	o.SetAside = setAside && HasIDs(b)
 	result, err := s.Store.DeleteObject(ctx, b, o)
 	if err == nil && setAside {
 		s.files.logFailure(ctx, "hold a share", t.holdShareForSave(ctx, o.Key, s.files.o.Now().Add(saveLasts)))

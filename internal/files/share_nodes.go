@@ -193,7 +193,7 @@ func (f *Files) locateLinks(ctx context.Context, s *store.Store, b *catalog.Buck
 	if err != nil {
 		return nil, err
 	}
-	needsID := hasIDs(b)
+	needsID := HasIDs(b)
 	var located []*Link
 	for _, l := range links {
 		switch n := nodes[l.Node]; {

@@ -203,7 +203,7 @@ func (f *Files) Open(ctx context.Context, p *people.Person, folderID string, r R
 	t := &Tree{
 		Bucket: top.Bucket, top: top, person: p, root: top.Path, files: f, store: treeStore{Store: request},
 		who: p.Principal(top.Bucket.Account), rules: access.NewRules(&f.documents, top.Bucket), facts: r.Facts,
-		drive: r.Drive,
+		drive: r.Drive, address: r.Address,
 	}
 	if top.File != "" {
 		t.store.onlyKey = top.Path + top.File

@@ -3,13 +3,10 @@ package files
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"maps"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	"grange/internal/cluster/index/object"
@@ -18,18 +15,13 @@ import (
 	"grange/internal/store/access"
 )
 
-const (
-	// movingKey is the user metadata of a folder that is being moved: where to. A client repeats a move that broke off.
-	// Then the destination has the half that has arrived, which must not be cleared away.
-	movingKey = "moving-to"
-	// movingOverKey says the same, and then Transfer.before of the first try.
-	movingOverKey = "moving-over"
-)
+// minJobBytes is the size from which the move of one file is a job. A smaller one is over before a client gives up.
+const minJobBytes = 8 << 20
 
 // Transfer is a copy or a move of a file, or of a folder with all that is in it. A move within a bucket that has ids
 // is one command: see moveAtOnce. Otherwise files go one by one, and each is at its new path before it leaves the old
-// one. What it replaces is written over, and the rest of that is deleted last: so one that fails has taken no file from
-// the destination without putting another in its place.
+// one; a move that may take long is a job. What it replaces is written over, and the rest of that is deleted last: so
+// one that fails has taken no file from the destination without putting another in its place.
 type Transfer struct {
 	From string
 	Into *Tree
@@ -47,6 +39,9 @@ type Transfer struct {
 
 	// before is the last write to Into before the transfer began. What Replace still has from then goes; 0: nothing.
 	before uint64
+	// isRepeated says that an earlier attempt has moved a part of the folder.
+	isRepeated bool
+	run        *moveRun // of which the transfer is an item; nil: it is no job
 }
 
 // Move gives a file or a folder another path. It replaces nothing: that is ErrExists.
@@ -64,33 +59,28 @@ func (t *Tree) Move(ctx context.Context, from, to string) error {
 	if err := t.moveAtOnce(ctx, x); !errors.Is(err, store.ErrNotAtomic) {
 		return err
 	}
+	if IsFolder(from) && t.files.o.People.HasFormat(format.Six) {
+		return t.moveFileByFile(ctx, x)
+	}
 	return t.transferAll(ctx, x)
 }
 
 // Transfer copies or moves as a drive does. The errors are ErrExists and those of MayMake.
 func (t *Tree) Transfer(ctx context.Context, x *Transfer) error {
-	if err := t.mayTransfer(ctx, x); err != nil {
-		return err
-	}
-	source, err := t.beginTransfer(ctx, x)
+	source, err := t.prepareTransfer(ctx, x)
 	if err != nil {
 		return err
 	}
-	if x.Move {
-		t.keepFolderOf(ctx, x.From)
-	}
-	if err := t.moveAtOnce(ctx, x); !errors.Is(err, store.ErrNotAtomic) {
-		return err
-	}
-	if x.Move && IsFolder(x.From) {
-		err = cmp.Or(t.keepFolder(ctx, x.From), t.mark(ctx, source, map[string]string{
-			movingKey: x.destination(), movingOverKey: fmt.Sprint(x.destination(), " ", x.before),
-		}))
-	}
 	switch {
-	case err != nil:
-		return err
-	case !x.Move && x.Shallow && IsFolder(x.From):
+	case x.Move:
+		if err := t.moveAtOnce(ctx, x); !errors.Is(err, store.ErrNotAtomic) {
+			return err
+		}
+		if !IsFolder(x.From) && (source.Size < minJobBytes || t.setsAside(x)) {
+			return t.transferAll(ctx, x)
+		}
+		return t.moveFileByFile(ctx, x)
+	case x.Shallow && IsFolder(x.From):
 		if err := t.transferFile(ctx, x, x.From); !errors.Is(err, ErrNotFound) {
 			return err
 		}
@@ -102,12 +92,46 @@ func (t *Tree) Transfer(ctx context.Context, x *Transfer) error {
 	return t.transferAll(ctx, x)
 }
 
+// prepareTransfer checks a transfer, and returns its source.
+func (t *Tree) prepareTransfer(ctx context.Context, x *Transfer) (*Info, error) {
+	if err := t.mayTransfer(ctx, x); err != nil {
+		return nil, err
+	}
+	source, err := t.beginTransfer(ctx, x)
+	if err == nil && x.Move {
+		t.keepFolderOf(ctx, x.From)
+	}
+	return source, err
+}
+
+// moveFileByFile runs a move as a job, and waits for its end. If ctx ends first, the job goes on.
+func (t *Tree) moveFileByFile(ctx context.Context, x *Transfer) error {
+	if IsFolder(x.From) {
+		if err := t.keepFolder(ctx, x.From); err != nil { // so that it keeps its id, or its mark, to the end
+			return err
+		}
+	}
+	if t.files.o.People.HasFormat(format.Six) {
+		failures, _, err := t.moveByJob(ctx, t.jobKey(x), []*Transfer{x}, 0)
+		if len(failures) > 0 {
+			return cmp.Or(err, failures[0].Err)
+		}
+		return err
+	}
+	if IsFolder(x.From) {
+		if err := t.markAsMoving(ctx, x); err != nil {
+			return err
+		}
+	}
+	return t.transferAll(ctx, x)
+}
+
 // beginTransfer finds the source, and what at the destination is to go in the end.
 func (t *Tree) beginTransfer(ctx context.Context, x *Transfer) (source *Info, err error) {
 	clears := x.Replace != nil && (IsFolder(x.From) || IsFolder(x.Replace.Path))
 	if clears {
-		// The same move may be under way in another request. If the source has no mark after this moment, nothing had
-		// arrived before it. So the source is not read as of the beginning of the request.
+		// The same move may be under way in another request. If it has no job after this moment, nothing had arrived
+		// before it. So the source is not read as of the beginning of the request.
 		state, err := x.Into.store.State(ctx, x.Into.Bucket)
 		if err != nil || state.Seq == 0 {
 			return nil, cmp.Or(err, format.ErrNotYet)
@@ -122,15 +146,20 @@ func (t *Tree) beginTransfer(ctx context.Context, x *Transfer) (source *Info, er
 		return source, x.Into.MayMake(ctx, x.To)
 	case !clears:
 		return source, nil
-	case source.movingTo == x.destination():
-		// A mark that tells no place, as those of older programs, leaves nothing to go.
-		x.before, _ = strconv.ParseUint(strings.TrimPrefix(source.movingOver, x.destination()+" "), 10, 64)
+	}
+	// A client repeats a move that broke off. The destination then has the half that has arrived, which must stay.
+	job, err := t.earlierJob(ctx, x)
+	if err != nil {
+		return nil, err
+	}
+	if job != nil {
+		x.before = job.Before
+		x.isRepeated = true
+	} else if before, isMarked := x.readMark(source); isMarked {
+		x.before = before
+		x.isRepeated = true
 	}
 	return source, x.Into.beginDelete(ctx, x.Replace.Path)
-}
-
-func (x *Transfer) destination() string {
-	return fmt.Sprintf("%d/%x", x.Into.Bucket.ID, sha256.Sum256([]byte(x.Into.Key(x.To))))
 }
 
 // condition is that on which each file arrives.
@@ -239,13 +268,17 @@ func (t *Tree) transferAll(ctx context.Context, x *Transfer) error {
 			return err
 		}
 	}
-	found, itself := false, false // which goes last, so that a folder keeps its mark until all else is done
+	found, itself := false, false // which goes last, so that a folder keeps its id until all else is done
 	err := t.walk(ctx, x.From, func(some []Entry) error {
 		if found = true; some[0].Path == x.From {
 			itself, some = true, some[1:]
 		}
 		return together(ctx, len(some), func(ctx context.Context, i int) error {
-			return t.transferFile(ctx, x, some[i].Path)
+			err := t.transferFile(ctx, x, some[i].Path)
+			if x.run != nil && errors.Is(err, ErrNotFound) && IsFolder(x.From) {
+				return t.RecheckLocally() // another runner has moved the file, or somebody has deleted it
+			}
+			return err
 		})
 	})
 	switch {
@@ -266,11 +299,15 @@ func (t *Tree) transferAll(ctx context.Context, x *Transfer) error {
 	return t.unlockAt(ctx, x.From)
 }
 
-func (t *Tree) transferFile(ctx context.Context, x *Transfer, from string) error {
+func (t *Tree) transferFile(ctx context.Context, x *Transfer, from string) (err error) {
 	to, c := x.To+from[len(x.From):], x.condition()
-	err := x.Into.May(access.PutObject, to)
+	err = x.Into.May(access.PutObject, to)
 	if err == nil && x.Move {
 		err = t.May(access.DeleteObject, from)
+	}
+	if err == nil && x.run != nil {
+		err = cmp.Or(t.RecheckLocally(), x.Into.RecheckLocally())
+		defer x.run.countFile(&err)
 	}
 	if err != nil {
 		return err
@@ -293,7 +330,12 @@ func (t *Tree) transferFile(ctx context.Context, x *Transfer, from string) error
 	meta.User[mtimeKey] = cmp.Or(meta.User[mtimeKey], mtime(o.Modified))
 	// What somebody else moves out of a bucket stays in its trash, as if she had deleted it.
 	leaves := x.Move && !t.setsAside(x) && (t.Manages() || x.Into.Bucket.ID == t.Bucket.ID)
-	switch err = x.Into.copy(ctx, to, store.CopyOptions{Source: o, Meta: meta, Condition: c, Moves: leaves}); {
+	options := store.CopyOptions{Source: o, Meta: meta, Condition: c, Moves: leaves}
+	err = x.Into.copy(ctx, to, options)
+	if x.run != nil && errors.Is(err, store.ErrPrecondition) {
+		err = x.Into.copyAgain(ctx, to, options)
+	}
+	switch {
 	case errors.Is(err, store.ErrPrecondition):
 		return ErrExists
 	case err == nil && !IsFolder(x.From):
@@ -305,6 +347,7 @@ func (t *Tree) transferFile(ctx context.Context, x *Transfer, from string) error
 	if err != nil || !x.Move {
 		return err
 	}
+	ctx = context.WithoutCancel(ctx) // a version that stays behind would count twice, and fill the trash
 	err = t.deleteFound(ctx, o, t.setsAside(x))
 	if err == nil && !o.ID.IsNull() && leaves { // else it would count twice for the quota
 		err = t.asManager().delete(ctx, access.DeleteObjectVersion, []Entry{{Path: from, Version: o.ID}})
@@ -330,6 +373,27 @@ func (t *Tree) metaOfCopy(from *store.Object, to string) object.Meta {
 	}
 	m.Tags, m.Properties = from.Meta.Tags, from.Meta.Properties
 	return m
+}
+
+// copyAgain replaces a copy that an earlier runner of a job has made without deleting the source. It recognizes that by
+// its size and its date, and is store.ErrPrecondition for any other file. An empty folder object may be anybody's.
+func (t *Tree) copyAgain(ctx context.Context, to string, o store.CopyOptions) error {
+	there, err := t.files.o.Store.Head(ctx, t.Bucket, t.Key(to), nil)
+	if errors.Is(err, store.ErrNoObject) {
+		return store.ErrPrecondition
+	}
+	if err != nil {
+		return err
+	}
+	there.Close()
+	if there.Size != o.Source.Size || !IsFolder(to) && there.Meta.User[mtimeKey] != o.Meta.User[mtimeKey] {
+		return store.ErrPrecondition
+	}
+	if there.ETag == o.Source.ETag {
+		return nil
+	}
+	o.Condition = object.Condition{IfMatch: []string{there.ETag}, IfSeq: there.Seq}
+	return t.copy(ctx, to, o)
 }
 
 // copy writes a version to a path.

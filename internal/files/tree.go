@@ -44,7 +44,9 @@ type Tree struct {
 	taken  int64    // of Files.archives
 	locks  []Lock   // nil: not read yet
 	tokens []string // of those that the request holds
-	drive  bool     // as in Request
+	// drive and address are as in Request.
+	drive   bool
+	address string
 }
 
 // Close ends the request.

@@ -102,6 +102,9 @@ func (n *node) buildStore(context.Context) error {
 		Spool: spool.New(n.c.DataDir, n.budget.documents/8, files.SpoolBytes), Logger: n.log,
 	})
 	n.run("mount names", n.storeMountNames)
+	n.run("file moves", func(ctx context.Context) error {
+		return n.files.RunMoves(ctx, func() bool { return n.leads(id.SystemGroup) })
+	})
 	n.thumbnails = thumbnail.New(thumbnail.Options{Store: n.store, Memory: n.budget.pictures, Logger: n.log})
 	n.openMailboxes()
 	n.hosts = &signin.Hosts{

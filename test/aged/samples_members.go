@@ -112,6 +112,17 @@ const (
 	starQuery    = `<propfind xmlns="DAV:">` + starProperty + `</propfind>`
 )
 
+// failMove leaves the job of a move whose destination is full.
+func failMove(a *Association) string {
+	inTurn(dav("MKCOL", "/files/full", ""), dav("MKCOL", "/files/papers/moving", ""),
+		dav(http.MethodPut, "/files/papers/moving/file", "sample"), command("bucket quota full --size 1"))(a)
+	reply := a.DAV(keeper, "MOVE", "/files/papers/moving", "", "Destination", "/files/full/moving")
+	if reply.Status != http.StatusInsufficientStorage {
+		a.Errorf("a move into a full folder: status %d", reply.Status)
+	}
+	return ""
+}
+
 var fileSamples = []kindSample{
 	{
 		"file-version", inTurn(dav("MKCOL", "/files/papers", ""), dav(http.MethodPut, "/files/papers/sample-trash", "x"),
@@ -144,6 +155,7 @@ var fileSamples = []kindSample{
 		"file-star", inTurn(dav(http.MethodPut, syncRoot+"starred", "x"), dav("PROPPATCH", syncRoot+"starred", starPatch)),
 		dav("PROPFIND", syncRoot+"starred", starQuery), "favorite>1<",
 	},
+	{"file-move", failMove, page("/moves"), "moves have finished"},
 	{
 		"upload-chunk", inTurn(dav("MKCOL", "/remote.php/dav/uploads/keeper/sample", ""),
 			dav(http.MethodPut, "/remote.php/dav/uploads/keeper/sample/1", "x")),

@@ -18,6 +18,9 @@ var folderRoutes = shell.OwnData([]*route{
 	shell.Form("/files/{bucket}/activity", "preview", hasAccount, owned(previewRewind)),
 	shell.Form("/files/{bucket}/activity", "rewind", hasAccount, owned(rewind)),
 
+	shell.Page(movesPath, hasAccount, showMoves),
+	shell.Form(movesPath, "end", hasAccount, endMove),
+
 	shell.Page(folderPickerPath, hasAccount, showFolderPicker),
 	shell.Form(folderPickerPath, "", hasAccount, showFolderPicker).WithFormLimit(maxSelectionBytes),
 	shell.Form(folderPickerPath, "folder", hasAccount, makeFolderInPicker).WithFormLimit(maxSelectionBytes),

@@ -102,6 +102,7 @@ func transferSelection(move bool) func(*request, *spaces.Location) error {
 			to.Path = c.Field("folder")
 			result, err := at.Tree.TransferBatch(c.Ctx, files.Batch{
 				Paths: paths, Into: to.Tree, Folder: to.Path, Move: move, Clash: files.ClashPolicy(c.Field("clash")),
+				Wait: moveWait,
 			})
 			if err != nil {
 				return err
@@ -111,6 +112,12 @@ func transferSelection(move bool) func(*request, *spaces.Location) error {
 				p.Folder = to.Name()
 				p.Replaceable = result.Replaceable
 				return c.Show("name-clash", p)
+			}
+			if result.GoesOn && len(result.Failures) == 0 {
+				return c.Redirect(movesPath)
+			}
+			if result.GoesOn {
+				return c.finishBatch(at, &files.BatchResult{Failures: result.Failures}, movesPath, shell.Toast{})
 			}
 			text := c.Language.Say("selection.copied", result.Done, to.Name())
 			next := at.URL("", at.Path, c.position()...)
@@ -190,12 +197,13 @@ func undoDeletion(c *request, at *spaces.Location) error {
 	return c.RedirectWithToast(at.URL("", at.Path, c.position()...), shell.Toast{Text: c.Language.Say("done.restored")})
 }
 
+type failedItem struct{ Name, Cause string }
+
 // finishBatch goes on to the next page with a toast, or shows which items failed, and why.
 func (c *request) finishBatch(at *spaces.Location, result *files.BatchResult, next string, toast shell.Toast) error {
 	if len(result.Failures) == 0 {
 		return c.RedirectWithToast(next, toast)
 	}
-	type failedItem struct{ Name, Cause string }
 	p := struct {
 		Done, Back   string
 		Failed, More int

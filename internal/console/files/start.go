@@ -86,6 +86,7 @@ type startPage struct {
 	Owners          []files.Owner
 	NewestShares    []files.TopFolder
 	Starred, Recent []files.Shortcut
+	Moves           []files.MoveStatus
 }
 
 func showStart(c *request) error {
@@ -102,6 +103,9 @@ func showStart(c *request) error {
 	}
 	all, how := c.app.Spaces.Files, c.app.Spaces.FilesRequest(c.Request)
 	if p.Starred, err = all.Starred(c.Ctx, c.Person(), maxStarsOnStartPage, how); err != nil {
+		return err
+	}
+	if p.Moves, err = all.Moves(c.Ctx, c.Person()); err != nil {
 		return err
 	}
 	folders := slices.Concat(groups.Own, groups.OfGroups, groups.Shared)

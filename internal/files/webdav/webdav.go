@@ -319,6 +319,7 @@ var refusals = []struct {
 	{files.ErrExists, dav.Refuse(http.StatusMethodNotAllowed, "There is a file or a folder of this name.")},
 	{files.ErrNoFolder, dav.Refuse(http.StatusConflict, "The folder for this does not exist.")},
 	{files.ErrPath, dav.Refuse(http.StatusForbidden, "This name or place is not possible.")},
+	{files.ErrTooManyMoves, dav.Refuse(http.StatusInsufficientStorage, "Too many moves are still running.")},
 	{files.ErrTooMany, dav.Refuse(http.StatusInsufficientStorage, "Too many files are locked.")},
 	{files.ErrResume, dav.Refuse(http.StatusConflict, "The upload that broke off was not kept. Send the whole file.")},
 	{files.ErrOffset, errRange},
