@@ -1,6 +1,6 @@
 #!/bin/sh
 # Holds the built binary against what AWS documents of S3: hundreds of named behaviours through aws-sdk-go-v2, on one
-# node, and on three nodes to which the requests go by turns. Takes less than a minute.
+# node, on three nodes to which the requests go by turns, and on buckets with file ids. Takes about a minute.
 #
 # Arguments go to go test, for example: scripts/conform.sh -run 'TestListings/three_nodes' -v
 set -eu

@@ -17,6 +17,8 @@ type Bucket struct {
 	Bytes       int64      `json:"bytes"` // of all versions
 	Uploads     int64      `json:"uploads"`
 	UploadBytes int64      `json:"upload_bytes"`
+	// FileIDs says that the bucket is a member's folder whose files and subfolders have lasting ids.
+	FileIDs bool `json:"file_ids,omitempty"`
 }
 
 // KeyGrant gives a key of another account rights on the bucket.

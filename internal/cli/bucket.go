@@ -237,6 +237,9 @@ func (a *app) showBucket(b admin.Bucket) error {
 		fmt.Fprintf(w, "size\t%s\n", sizeText(b))
 		fmt.Fprintf(w, "copies\t%s\n", copiesText(b.Copies))
 		fmt.Fprintf(w, "uploads\t%d, %s\n", b.Uploads, size(b.UploadBytes))
+		if b.FileIDs {
+			fmt.Fprintln(w, "file ids\tyes")
+		}
 		for _, g := range b.Grants {
 			fmt.Fprintf(w, "granted\t%s: %s\n", g.Key, rightsText(g.Rights))
 		}

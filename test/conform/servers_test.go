@@ -42,6 +42,8 @@ const lifecycleDay = time.Second
 type deployment struct {
 	name  string
 	count int
+	// hasTrees has each bucket converted into a member's folder with file ids before a behaviour uses it.
+	hasTrees bool
 
 	once  sync.Once
 	err   error
@@ -52,7 +54,9 @@ type deployment struct {
 // credential is a key with its secret.
 type credential struct{ id, secret string }
 
-var deployments = []*deployment{{name: "one node", count: 1}, {name: "three nodes", count: 3}}
+var deployments = []*deployment{
+	{name: "one node", count: 1}, {name: "three nodes", count: 3}, {name: "trees", count: 1, hasTrees: true},
+}
 
 // grangeBinary is the program under test, and tempRoot the directory of everything that a run writes.
 var grangeBinary, tempRoot string

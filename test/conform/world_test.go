@@ -134,6 +134,9 @@ func (w *world) bucket(change ...func(*s3.CreateBucketInput)) *string {
 		}
 		_, err := w.CreateBucket(w.ctx, in)
 		w.ok(err)
+		if w.d.hasTrees {
+			w.convertToTree()
+		}
 	}
 	return &w.name
 }

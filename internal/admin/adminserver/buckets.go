@@ -58,6 +58,9 @@ func (s *Server) withCopies(
 		Objects: stats.Objects, Versions: stats.Versions, Bytes: stats.Bytes,
 		Uploads: stats.Uploads, UploadBytes: stats.UploadBytes,
 	}
+	if documented, err := v.Bucket(b.ID); err == nil { // a listing has no documents
+		out.FileIDs = files.HasIDs(documented)
+	}
 	for _, g := range b.Grants {
 		out.Grants = append(out.Grants, admin.KeyGrant{Key: g.AccessKeyID, Rights: toRights(g.Rights)})
 	}
