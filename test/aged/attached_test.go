@@ -3,15 +3,20 @@
 package aged
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"io/fs"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"grange/internal/calendar/calendartest"
@@ -155,6 +160,59 @@ func TestAttachedClientsLoseNothingOnTheirDisks(t *testing.T) {
 		}
 		a.Must(os.RemoveAll(l.home + "/mail")) // she syncs into a new Maildir
 	}
+}
+
+func TestSyncClientsTransferNothingAgainAtTheConversion(t *testing.T) {
+	isolatedFormOnly(t, "needs nextcloudcmd, and upgrades a cluster of its own")
+	t.Parallel()
+	a := newAssociation(NewCluster(t, *earlier), 0)
+	a.addMember(steward)
+	a.addFolder(steward, "papers")
+	var transfers atomic.Int64
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: a.Address("dav")})
+	proxy.Transport = transport
+	counter := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, "/remote.php/") && (r.Method == http.MethodGet || r.Method == http.MethodPut) {
+			transfers.Add(1)
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	defer counter.Close()
+	laptop, desktop := &memberLaptop{a, a.TempDir()}, &memberLaptop{a, a.TempDir()}
+	a.Must(os.Mkdir(desktop.home+"/files", 0o700))
+	rename := func(from, to string) { a.Must(os.Rename(laptop.home+"/files/"+from, laptop.home+"/files/"+to)) }
+	syncBoth := func(after string, want int64) {
+		t.Helper()
+		for _, l := range []*memberLaptop{laptop, desktop} {
+			a.Must(l.run("nextcloudcmd", "--non-interactive", "-u", steward, "-p", Password, l.home+"/files", counter.URL))
+		}
+		if got := transfers.Swap(0); got != want {
+			t.Errorf("%d files were transferred after %s, want %d", got, after, want)
+		}
+		a.Must(laptop.run("diff", "-r", "--exclude=.*", laptop.home+"/files", desktop.home+"/files"))
+	}
+	for _, name := range []string{"a", "trip/b", "trip/day/c", "papers/d"} {
+		laptop.write("files/"+name, name)
+	}
+	syncBoth("the first uploads", 4+1+5)
+	rename("trip", "journey")
+	syncBoth("a rename in the earlier release", 0)
+	a.Program = *current
+	a.Restart()
+	syncBoth("the new program", 0)
+	a.FinishUpgrade()
+	a.Await("file ids in both folders", func() error {
+		if out := a.Run("bucket list --json"); strings.Count(out, `"file_ids": true`) != 2 {
+			return errors.New(out)
+		}
+		return nil
+	})
+	syncBoth("the conversion", 0)
+	rename("journey", "voyage")
+	rename("a", "voyage/a")
+	syncBoth("two renames", 0)
+	laptop.write("files/voyage/day/c", "edited")
+	syncBoth("an edit", 2)
 }
 
 func TestEachProtocolFollowsTheGenerationAndNotTheUpgrade(t *testing.T) {

@@ -56,8 +56,8 @@ func (d *device) do(ctx context.Context, method, path, body string, header ...st
 		}}
 		r, _ := http.NewRequestWithContext(ctx, method, "http://"+davAddress+path, strings.NewReader(body))
 		r.SetBasicAuth(d.person, mailPassword)
-		if header != nil {
-			r.Header.Set(header[0], header[1])
+		for i := 0; i < len(header); i += 2 {
+			r.Header.Set(header[i], header[i+1])
 		}
 		if answer, err := client.Do(r); err == nil {
 			text, err := io.ReadAll(answer.Body)

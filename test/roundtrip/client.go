@@ -53,7 +53,7 @@ type Client struct {
 	name   string     // tells this client's files and events from those of others
 	serial int
 	// What was stored last, and the JMAP account.
-	uid, event, file, account string
+	uid, event, file, folder, account string
 }
 
 // Connect logs in, and stores the event and the file that the operations read. The caller closes the client.

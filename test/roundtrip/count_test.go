@@ -54,6 +54,7 @@ var want = map[string]waits{
 	"IMAP APPEND, 2 KiB": write, "SMTP, 2 KiB": write, "IMAP SELECT with new mail": write,
 	"SFTP CLOSE of an upload, 2 KiB": write, "ManageSieve PUTSCRIPT": write, "console upload, 2 KiB": write,
 	"IMAP APPEND to the selected folder": write, "IMAP REPLACE": write, "IMAP SETMETADATA": write,
+	"WebDAV MOVE of a folder": write, "WebDAV DELETE of a folder": write,
 	"S3 PUT": {proposals: 1},
 
 	"WebDAV PUT, 200 KiB": largeWrite, "IMAP APPEND, 200 KiB": largeWrite, "SMTP, 200 KiB": largeWrite,

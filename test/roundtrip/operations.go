@@ -41,6 +41,8 @@ var Operations = []Operation{
 	{"CalDAV PUT", nil, (*Client).putEvent},
 	{"WebDAV PUT, 2 KiB", nil, (*Client).putSmallFile},
 	{"WebDAV PUT, 200 KiB", nil, func(c *Client, ctx context.Context) error { return c.putFile(ctx, largeSize) }},
+	{"WebDAV MOVE of a folder", (*Client).makeFolder, (*Client).moveFolder},
+	{"WebDAV DELETE of a folder", (*Client).makeFolder, (*Client).deleteFolder},
 	{"SFTP CLOSE of an upload, 2 KiB", (*Client).openUpload, (*Client).closeUpload},
 	{"ManageSieve PUTSCRIPT", (*Client).connectSieve, (*Client).putScript},
 	{"console upload, 2 KiB", nil, (*Client).uploadFile},
@@ -142,6 +144,30 @@ func (c *Client) putFile(ctx context.Context, size int) error {
 	content := c.newMessage(size)
 	c.file = fmt.Sprint("/files/", Bucket, "/", c.name, "-", c.serial)
 	_, err := c.send(ctx, http.MethodPut, c.site.DAV, c.file, content)
+	return err
+}
+
+// makeFolder makes a folder with two files.
+func (c *Client) makeFolder(ctx context.Context) error {
+	c.serial++
+	c.folder = fmt.Sprint("/files/", Bucket, "/", c.name, "-folder-", c.serial)
+	if err := c.post(ctx, "/files/"+Bucket+"/trash?do=keep", ""); err != nil { // which gives the bucket file ids
+		return err
+	}
+	_, err := c.send(ctx, "MKCOL", c.site.DAV, c.folder, "")
+	for i := 0; err == nil && i < 2; i++ {
+		_, err = c.send(ctx, http.MethodPut, c.site.DAV, fmt.Sprint(c.folder, "/", i), subject)
+	}
+	return err
+}
+
+func (c *Client) moveFolder(ctx context.Context) error {
+	_, err := c.send(ctx, "MOVE", c.site.DAV, c.folder, "", "Destination", c.folder+"-moved")
+	return err
+}
+
+func (c *Client) deleteFolder(ctx context.Context) error {
+	_, err := c.send(ctx, http.MethodDelete, c.site.DAV, c.folder, "")
 	return err
 }
 

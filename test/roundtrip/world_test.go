@@ -107,6 +107,7 @@ func (w *world) serveHTTP() {
 	tree, err := drive.Open(ctx, w.member, roundtrip.Bucket, files.Request{})
 	w.Must(err)
 	defer tree.Close()
+	w.Must(tree.MakeFolder(ctx, "shared"))
 	_, err = tree.Share(ctx, files.NewLink{Path: "shared/", Lasts: time.Hour}) // new files are compared with links
 	w.Must(err)
 	_, err = sftp.HostKey(ctx, w.Catalog)
