@@ -48,7 +48,7 @@ func zipOf(parts ...string) []byte {
 	var file bytes.Buffer
 	w := zip.NewWriter(&file)
 	for ; len(parts) > 0; parts = parts[2:] {
-		part, _ := w.Create(parts[0])
+		part, _ := w.CreateHeader(&zip.FileHeader{Name: parts[0]}) // compression would slow the fuzzer down
 		part.Write([]byte(parts[1]))
 	}
 	w.Close()
@@ -97,7 +97,8 @@ func TestTextOfFilesThatRealProgramsWrote(t *testing.T) {
 	)
 	for name, want := range map[string]string{
 		"python-docx.docx": minutes, "libreoffice.docx": minutes, "libreoffice.odt": minutes,
-		"openpyxl.xlsx": accounts + "=SUM(D2:D4)\nBrouillon\ncaché", "libreoffice.ods": accounts + "1,204.51 €\nBrouillon\ncaché",
+		"openpyxl.xlsx":   accounts + "=SUM(D2:D4)\nBrouillon\ncaché",
+		"libreoffice.ods": accounts + "1,204.51 €\nBrouillon\ncaché",
 		"libreoffice.pdf": "Les Amis du Chœur\nAssemblée générale\n" + sentence + " <b>par an</b>.\n" + lists +
 			"Pupitre Voix\nFemmes Sopranos 12\nAltos 9",
 		"chromium.pdf": "Assemblée générale\n" + sentence + ".", "reportlab.pdf": form, "qpdf-object-streams.pdf": form,
@@ -155,7 +156,7 @@ func TestSheetsLeaveOutWhatIsHiddenOrBeyondTheLimits(t *testing.T) {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}
-	got := mustRead(t, "a.csv", []byte("Nom;Somme\r\n\r\n\"Zo\xe9; Martin\";12,50\r\nLuc;3\r\n"), Options{MaxRows: 2})
+	got := mustRead(t, "a.csv", []byte("Nom\x00;Somme\r\n\r\n\"Zo\xe9; Martin\";12,50\r\nLuc;3\r\n"), Options{MaxRows: 2})
 	want := []Sheet{{MoreRows: true, Rows: []SheetRow{
 		{1, []SheetCell{{0, "Nom", false}, {1, "Somme", false}}},
 		{3, []SheetCell{{0, "Zoé; Martin", false}, {1, "12,50", true}}},
@@ -338,11 +339,12 @@ func TestFailuresAroundAFileAreNotItsFault(t *testing.T) {
 	}
 }
 
-func TestSmallFilesThatExpandGiveTheirBeginningInLittleMemory(t *testing.T) {
+func TestFilesThatExpandGiveTheirBeginningInLittleMemory(t *testing.T) {
 	const repeated = `<table-row number-rows-repeated="9000000"><table-cell number-columns-repeated="500000000">`
 	for name, file := range map[string][]byte{
 		"repeated cells": odsOf(repeated + "<p>word</p></table-cell></table-row>"),
-		"empty cells":    odsOf(strings.Repeat(repeated+"</table-cell></table-row>", 99) + repeated + "<p>word</p></table-cell></table-row>"),
+		"empty cells": odsOf(strings.Repeat(repeated+"</table-cell></table-row>", 99) +
+			repeated + "<p>word</p></table-cell></table-row>"),
 		"one shared string": xlsxOf(strings.Repeat("<row>"+strings.Repeat(`<c t="s"><v>0</v></c>`, 1000)+"</row>", 20),
 			"sharedStrings.xml", "<sst><si><t>"+strings.Repeat("word ", 100_000)+"</t></si></sst>"),
 		"nested repeated tables": odfOf("", "<text>"+strings.Repeat("<table>"+repeated, 20)+"<p>word</p>"+
@@ -376,7 +378,8 @@ func FuzzFiles(f *testing.F) {
 		for _, name := range []string{"a.pdf", "a.txt", "a.ods"} {
 			checkText(t, name, file)
 		}
-		if _, err := Read(t.Context(), "a.csv", bytes.NewReader(file), int64(len(file)), Options{MaxBytes: 50}); panics.Is(err) {
+		_, err := Read(t.Context(), "a.csv", bytes.NewReader(file), int64(len(file)), Options{MaxBytes: 50})
+		if panics.Is(err) {
 			t.Error(err)
 		}
 	})

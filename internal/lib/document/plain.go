@@ -21,10 +21,21 @@ func readPlain(src *source, maxBytes int) (text string, more bool, err error) {
 		data = trimPartialCharacter(data)
 	}
 	text, err = table.DecodeText(data)
-	if err != nil || strings.ContainsRune(text, 0) {
+	if err != nil || isBinary(text) {
 		return "", false, fmt.Errorf("%w: it is not text", ErrDamaged)
 	}
-	return text, more, nil
+	return strings.ReplaceAll(text, "\x00", ""), more, nil
+}
+
+// isBinary tolerates the few control characters that editors and exports leave in a text.
+func isBinary(text string) bool {
+	controls := 0
+	for _, c := range []byte(text) {
+		if c < '\t' || '\r' < c && c < '\x1b' {
+			controls++
+		}
+	}
+	return controls > max(2, len(text)/50)
 }
 
 // trimPartialCharacter removes the character that a cut may have split, which would make the encoding look wrong.
@@ -44,6 +55,11 @@ func trimPartialCharacter(data []byte) []byte {
 	return data[:last]
 }
 
+func looksNumeric(text string) bool {
+	const digits = "0123456789"
+	return strings.ContainsAny(text, digits) && strings.Trim(text, digits+"+-.,/:%€$£ \u00a0\u202f") == ""
+}
+
 func readCSV(src *source, b *builder) error {
 	text, more, err := readPlain(src, b.MaxBytes)
 	if err != nil {
@@ -52,7 +68,6 @@ func readCSV(src *source, b *builder) error {
 	if end := strings.LastIndexByte(text, '\n'); more && end > 0 {
 		text = text[:end]
 	}
-	b.document.Truncated = more
 	rows, err := table.SplitCSV(text, b.MaxRows+1)
 	if err != nil && len(rows) == 0 {
 		return err
@@ -62,8 +77,7 @@ func readCSV(src *source, b *builder) error {
 	for i := 0; err == nil && i < len(rows); i++ {
 		var cells []SheetCell
 		for column, text := range rows[i].Cells {
-			isNumber := strings.ContainsAny(text, "0123456789") && strings.Trim(text, "0123456789+-.,/:%€$£ \u00a0\u202f") == ""
-			cells = b.appendCell(sheet, cells, SheetCell{Column: column, Text: text, IsNumber: isNumber})
+			cells = b.appendCell(sheet, cells, SheetCell{Column: column, Text: text, IsNumber: looksNumeric(text)})
 		}
 		err = b.addRow(sheet, rows[i].Line, cells)
 	}

@@ -130,6 +130,7 @@ func (in *interpreter) changeState(operator keyword, n matrix) {
 		in.state.wordSpacing = n[0]
 	case "Tz":
 		in.state.scale = n[0] / 100
+	default: // the operator does not move text
 	}
 }
 
