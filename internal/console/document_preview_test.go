@@ -61,7 +61,8 @@ func TestPDFViewerHasNoOriginAndEndsWithItsSession(t *testing.T) {
 	file := w.fetch("http://dl.localhost/a.pdf" + query)
 	bob.want("the file", file, 200, "", "in a.pdf")
 	const allowOrigin = "Access-Control-Allow-Origin"
-	if file.header.Get(allowOrigin) != "*" || w.fetch(bob.contentOf("/files/bobs?path=a.txt")).header.Get(allowOrigin) != "" {
+	other := w.fetch(bob.contentOf("/files/bobs?path=a.txt"))
+	if file.header.Get(allowOrigin) != "*" || other.header.Get(allowOrigin) != "" {
 		t.Error("the viewer must be able to read PDF files, and no others")
 	}
 	bob.post("/logout")

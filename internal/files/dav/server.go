@@ -33,6 +33,8 @@ const (
 
 	// NextcloudFolder is where Nextcloud is commonly installed if not at the top of its host.
 	NextcloudFolder = "/nextcloud"
+	// DirectPrefix is followed by a token of files.Files.DirectToken.
+	DirectPrefix = "/remote.php/direct/"
 
 	// A phone that asks every five minutes has its password hashed at every twelfth request.
 	loginLasts = time.Hour

@@ -8,7 +8,6 @@ import (
 
 	"grange/internal/files"
 	"grange/internal/files/dav"
-	"grange/internal/files/webdav"
 )
 
 // serveDirect gives the address from which a player can stream a file.
@@ -34,5 +33,5 @@ func (s *server) serveDirect(ctx context.Context, q *dav.Request) error {
 	if err != nil {
 		return err
 	}
-	return sendOCS(q, object{"url": s.DAVURL() + webdav.DirectPrefix + token})
+	return sendOCS(q, object{"url": s.DAVURL() + dav.DirectPrefix + token})
 }

@@ -13,7 +13,6 @@ import (
 
 	"grange/internal/files"
 	"grange/internal/files/dav"
-	"grange/internal/files/webdav"
 	"grange/internal/identity/people"
 )
 
@@ -88,7 +87,7 @@ func (s *server) serveCapabilities(_ context.Context, q *dav.Request) error {
 				"chunked_upload": object{"max_size": 100 << 20, "max_parallel_count": 5},
 			},
 			"files_sharing": object{
-				"api_enabled": true, "resharing": false, "group_sharing": true, "default_permissions": webdav.ReadPermission,
+				"api_enabled": true, "resharing": false, "group_sharing": true, "default_permissions": dav.ReadPermission,
 				"public": object{
 					"enabled": s.ConsoleURL() != "", "multiple_links": true, "upload": true, "upload_files_drop": true,
 					"password":    object{"enforced": false, "askForOptionalPassword": false},

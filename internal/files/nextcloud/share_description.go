@@ -10,7 +10,7 @@ import (
 
 	"grange/internal/files"
 	"grange/internal/files/thumbnail"
-	"grange/internal/files/webdav"
+	"grange/internal/files/dav"
 )
 
 func (c *shareCall) describeShares(ctx context.Context, shares []mountedShare) ([]object, error) {
@@ -42,13 +42,13 @@ func (c *shareCall) describeShare(ctx context.Context, s mountedShare) (object, 
 	case s.isReceived():
 		owner := top.Bucket.Account.String() // as in oc:owner-id
 		d["uid_owner"], d["uid_file_owner"], d["displayname_owner"] = owner, owner, top.Owner
-		d["share_type"], d["share_with"], d["share_with_displayname"] = webdav.PersonShare, me.Name, me.Label()
-		d["permissions"] = webdav.SharePermissions(top.Access, top.File)
+		d["share_type"], d["share_with"], d["share_with_displayname"] = dav.PersonShare, me.Name, me.Label()
+		d["permissions"] = dav.SharePermissions(top.Access, top.File)
 		d["stime"] = top.Created.Unix()
 	case s.Share != nil:
-		d["share_type"], d["share_with"] = webdav.Sharee(s.SyncShare)
+		d["share_type"], d["share_with"] = dav.Sharee(s.SyncShare)
 		d["share_with_displayname"] = s.Share.Label
-		d["permissions"] = webdav.SharePermissions(s.Share.Access, s.Path)
+		d["permissions"] = dav.SharePermissions(s.Share.Access, s.Path)
 		d["stime"] = s.Share.Created.Unix()
 	default:
 		c.describeLink(d, s.Link)
@@ -57,13 +57,13 @@ func (c *shareCall) describeShare(ctx context.Context, s mountedShare) (object, 
 }
 
 func (c *shareCall) describeLink(d object, l *files.Link) {
-	d["share_type"] = webdav.LinkShare
+	d["share_type"] = dav.LinkShare
 	d["token"], d["url"] = l.Code, c.ConsoleURL()+"/s/"+l.Code
 	d["stime"] = l.Created.Unix()
 	d["expiration"] = l.Ends.UTC().Format(time.DateOnly) + " 00:00:00"
-	d["permissions"] = webdav.ReadPermission
+	d["permissions"] = dav.ReadPermission
 	if l.UploadMax > 0 {
-		d["permissions"] = webdav.CreatePermission
+		d["permissions"] = dav.CreatePermission
 	}
 	if l.Password != "" {
 		d["password"] = keptPassword

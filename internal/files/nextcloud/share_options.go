@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"grange/internal/files"
-	"grange/internal/files/webdav"
+	"grange/internal/files/dav"
 	"grange/internal/lib/phrase"
 )
 
@@ -58,9 +58,9 @@ func parsePermissions(p url.Values, path string) int {
 		return 0
 	}
 	bits, err := strconv.Atoi(p.Get("permissions"))
-	bits &^= webdav.ResharePermission
+	bits &^= dav.ResharePermission
 	if !files.IsFolder(path) {
-		bits &^= webdav.CreatePermission | webdav.DeletePermission
+		bits &^= dav.CreatePermission | dav.DeletePermission
 	}
 	if err != nil || bits == 0 {
 		return -1
@@ -79,9 +79,9 @@ func parseAccess(p url.Values, path string, unchanged files.Access) (files.Acces
 	switch parsePermissions(p, path) {
 	case 0:
 		return unchanged, nil
-	case webdav.SharePermissions(files.ReadAccess, path):
+	case dav.SharePermissions(files.ReadAccess, path):
 		return files.ReadAccess, nil
-	case webdav.SharePermissions(files.WriteAccess, path):
+	case dav.SharePermissions(files.WriteAccess, path):
 		return files.WriteAccess, nil
 	}
 	return 0, errPermissions
@@ -94,11 +94,11 @@ func parseLinkChange(p url.Values, link *files.Link, now time.Time) (change file
 		return change, err
 	}
 	switch bits := parsePermissions(p, link.Path); {
-	case bits == webdav.CreatePermission:
+	case bits == dav.CreatePermission:
 		change.UploadMax = files.DefaultLinkUploadBytes
-	case bits != 0 && bits != webdav.ReadPermission, isTrue(p.Get("publicUpload")):
+	case bits != 0 && bits != dav.ReadPermission, isTrue(p.Get("publicUpload")):
 		return change, errLinkPermissions
-	case bits == webdav.ReadPermission && link.UploadMax > 0:
+	case bits == dav.ReadPermission && link.UploadMax > 0:
 		return change, errUploadLink
 	}
 	if password := p.Get("password"); p.Has("password") && (password != keptPassword || link.Password == "") {

@@ -13,7 +13,6 @@ import (
 
 	"grange/internal/files"
 	"grange/internal/files/dav"
-	"grange/internal/files/webdav"
 	"grange/internal/identity/people"
 	"grange/internal/lib/phrase"
 )
@@ -55,12 +54,12 @@ func findSharees(directory *people.Directory, viewer *people.Person, query strin
 	}
 	for _, p := range directory.People {
 		if p.ID != viewer.ID {
-			s := sharee{shareType: webdav.PersonShare, name: p.Name, label: p.LabelFor(viewer)}
+			s := sharee{shareType: dav.PersonShare, name: p.Name, label: p.LabelFor(viewer)}
 			consider(s, p.Address, viewer.Knows(p.Person) || p.Profile != nil)
 		}
 	}
 	for _, g := range directory.Groups {
-		s := sharee{shareType: webdav.GroupShare, name: g.Name, label: g.Name}
+		s := sharee{shareType: dav.GroupShare, name: g.Name, label: g.Name}
 		isVisible := viewer.IsAdministrator() || viewer.Belongs(g.ID)
 		if isVisible {
 			s.label = g.Label()
@@ -103,7 +102,7 @@ func (s *server) serveSharees(ctx context.Context, q *dav.Request) error {
 		if one.isExact {
 			to = exact
 		}
-		if one.shareType == webdav.GroupShare {
+		if one.shareType == dav.GroupShare {
 			list = "groups"
 		}
 		to[list] = append(to[list].([]object), object{

@@ -14,7 +14,6 @@ import (
 
 	"grange/internal/files"
 	"grange/internal/files/dav"
-	"grange/internal/files/webdav"
 	"grange/internal/identity/people"
 	"grange/internal/lib/phrase"
 )
@@ -212,14 +211,14 @@ func (c *shareCall) createShare(ctx context.Context) (any, error) {
 		return nil, errNotManaged
 	}
 	switch shareType := c.parameters.Get("shareType"); shareType {
-	case strconv.Itoa(webdav.LinkShare):
+	case strconv.Itoa(dav.LinkShare):
 		return c.createLink(ctx, s)
-	case strconv.Itoa(webdav.PersonShare), strconv.Itoa(webdav.GroupShare):
+	case strconv.Itoa(dav.PersonShare), strconv.Itoa(dav.GroupShare):
 		level, err := parseAccess(c.parameters, s.Path, files.ReadAccess)
 		if err != nil {
 			return nil, err
 		}
-		to, err := c.findRecipient(ctx, shareType == strconv.Itoa(webdav.GroupShare), c.parameters.Get("shareWith"))
+		to, err := c.findRecipient(ctx, shareType == strconv.Itoa(dav.GroupShare), c.parameters.Get("shareWith"))
 		if err != nil {
 			return nil, err
 		}
@@ -228,7 +227,9 @@ func (c *shareCall) createShare(ctx context.Context) (any, error) {
 	return nil, errShareType
 }
 
-func (c *shareCall) shareWith(ctx context.Context, s mountedShare, to files.Recipient, level files.Access) (any, error) {
+func (c *shareCall) shareWith(
+	ctx context.Context, s mountedShare, to files.Recipient, level files.Access,
+) (any, error) {
 	if _, err := s.tree.ShareWith(ctx, c.actor(), s.Path, []files.Recipient{to}, level); err != nil {
 		return nil, err
 	}

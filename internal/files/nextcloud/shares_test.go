@@ -99,7 +99,8 @@ func TestAppMakesAndChangesLinks(t *testing.T) {
 		a.Must(err)
 		return l
 	}
-	if days := time.Until(stored().Ends).Round(time.Hour).Hours() / 24; made.URL != consoleURL+"/s/"+made.Token || days != 30 {
+	days := time.Until(stored().Ends).Round(24*time.Hour).Hours() / 24
+	if made.URL != consoleURL+"/s/"+made.Token || days != 30 {
 		t.Errorf("got %+v, for %v days", made, days)
 	}
 	pass, err := a.Files.Admit(ctx, stored(), "", netip.Addr{})

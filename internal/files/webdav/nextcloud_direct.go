@@ -10,13 +10,10 @@ import (
 	"grange/internal/lib/admission"
 )
 
-// DirectPrefix is followed by a token of files.Files.DirectToken.
-const DirectPrefix = "/remote.php/direct/"
-
 // directMount serves the addresses from which the phone apps play a film without downloading it.
 func directMount(f *files.Files, region string) dav.Mount {
 	return dav.Mount{
-		Name: "files", Prefix: DirectPrefix, Public: true, Nextcloud: true,
+		Name: "files", Prefix: dav.DirectPrefix, Public: true, Nextcloud: true,
 		Serve: func(ctx context.Context, q *dav.Request) error {
 			c := newCall(q, f, region)
 			return c.explain(c.serveDirect(ctx))
@@ -28,7 +25,7 @@ func (c *call) serveDirect(ctx context.Context) error {
 	if c.Method != http.MethodGet && c.Method != http.MethodHead {
 		return dav.ErrMethod
 	}
-	person, fileID, err := c.files.OpenDirectToken(ctx, strings.TrimPrefix(c.URL.Path, DirectPrefix))
+	person, fileID, err := c.files.OpenDirectToken(ctx, strings.TrimPrefix(c.URL.Path, dav.DirectPrefix))
 	if err != nil {
 		return err
 	}

@@ -11,46 +11,8 @@ import (
 	"grange/internal/store/access"
 )
 
-// Nextcloud's kinds of share.
-const (
-	PersonShare = 0
-	GroupShare  = 1
-	LinkShare   = 3
-)
-
-// The bits of Nextcloud's share permissions.
-const (
-	ReadPermission = 1 << iota
-	UpdatePermission
-	CreatePermission
-	DeletePermission
-	ResharePermission
-)
-
 // sharePermissionsName is the property that tells the iOS app which permissions it may offer.
 var sharePermissionsName = xml.Name{Space: "http://open-collaboration-services.org/ns", Local: "share-permissions"}
-
-// Sharee describes who gets a share as the apps know it: its kind, and the name of its person or group.
-func Sharee(s files.SyncShare) (shareType int, name string) {
-	switch {
-	case s.Link != nil:
-		return LinkShare, ""
-	case s.Share.Group != nil:
-		return GroupShare, s.Share.Group.Name
-	}
-	return PersonShare, s.Share.Person.Name
-}
-
-// SharePermissions returns the bits for a level of access to a path.
-func SharePermissions(level files.Access, path string) int {
-	switch {
-	case level < files.WriteAccess:
-		return ReadPermission
-	case files.IsFolder(path):
-		return ReadPermission | UpdatePermission | CreatePermission | DeletePermission
-	}
-	return ReadPermission | UpdatePermission
-}
 
 // mayShare follows the rule of files.Tree.ShareWith. The apps cannot share their root.
 func (l *syncListing) mayShare(path string) bool {
@@ -62,7 +24,7 @@ func (l *syncListing) sharePermissions(path string) string {
 		return "0"
 	}
 	// The iOS app offers sharing only with the last bit.
-	return strconv.Itoa(SharePermissions(files.WriteAccess, path) | ResharePermission)
+	return strconv.Itoa(dav.SharePermissions(files.WriteAccess, path) | dav.ResharePermission)
 }
 
 // sharesOf returns the shares and links of a path. It reads those of a tree once.
@@ -91,7 +53,7 @@ func (l *syncListing) shareTypes(ctx context.Context, path string) (*dav.Element
 	e := dav.E(dav.NSOwnCloud, "share-types")
 	var seen []int
 	for _, s := range shares {
-		if shareType, _ := Sharee(s); !slices.Contains(seen, shareType) {
+		if shareType, _ := dav.Sharee(s); !slices.Contains(seen, shareType) {
 			seen = append(seen, shareType)
 			e.Children = append(e.Children, dav.E(dav.NSOwnCloud, "share-type").WithText(strconv.Itoa(shareType)))
 		}
@@ -104,7 +66,7 @@ func (l *syncListing) sharees(ctx context.Context, path string) (*dav.Element, e
 	shares, err := l.sharesOf(ctx, path)
 	e := dav.E(dav.NSNextcloud, "sharees")
 	for _, s := range shares {
-		shareType, name := Sharee(s)
+		shareType, name := dav.Sharee(s)
 		var label string
 		if s.Share != nil {
 			label = s.Share.Label
