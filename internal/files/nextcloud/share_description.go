@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"grange/internal/files"
-	"grange/internal/files/thumbnail"
 	"grange/internal/files/dav"
+	"grange/internal/files/thumbnail"
 )
 
 func (c *shareCall) describeShares(ctx context.Context, shares []mountedShare) ([]object, error) {
