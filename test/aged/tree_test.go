@@ -128,6 +128,9 @@ func (m *mixedTree) move(protocol string) string {
 	from, to := m.anyEntry(), m.anyName()
 	if strings.HasSuffix(from, "/") {
 		to = m.anyFolder()
+		if m.exists(to) {
+			to = to[:2] + m.unique("folder") + "/"
+		}
 	}
 	if protocol == "S3" || strings.HasPrefix(to, from) || m.exists(to) {
 		return ""

@@ -35,6 +35,8 @@ const (
 	region    = "us-east-1"
 )
 
+const adminToken = "the-admin-token-of-the-conformance-tests"
+
 // lifecycleDay is how long a day of lifecycle rules takes.
 const lifecycleDay = time.Second
 
@@ -301,7 +303,7 @@ func (n *node) log() string {
 // environment has nothing of the user's settings.
 func (n *node) environment() []string {
 	return []string{"PATH=" + os.Getenv("PATH"), "HOME=" + n.dir, "TMPDIR=" + n.dir, "LC_ALL=C.UTF-8", "GRANGE_DATA_DIR=" +
-		filepath.Join(n.dir, "data")}
+		filepath.Join(n.dir, "data"), "GRANGE_ADMIN_TOKEN=" + adminToken}
 }
 
 // grange runs a subcommand against the node and gives its standard output.

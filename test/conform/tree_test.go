@@ -3,13 +3,11 @@
 package conform
 
 import (
-	"strings"
-	"time"
-
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"grange/internal/admin/adminclient"
 	"grange/internal/store"
 )
 
@@ -24,18 +22,14 @@ func (w *world) convertToTree() {
 		}}},
 	})
 	w.ok(err)
-	for deadline := time.Now().Add(time.Minute); ; {
-		_, err := w.d.nodes[0].grange("worker", "run", "trash")
+	admin := adminclient.New("http://"+w.d.nodes[0].admin, adminToken)
+	_, err = admin.RunWorker(w.ctx, "trash", "")
+	w.ok(err)
+	w.eventually("the bucket has file ids", func() bool {
+		b, err := admin.Bucket(w.ctx, w.name)
 		w.ok(err)
-		shown, err := w.d.nodes[0].grange("bucket", "show", w.name, "--json")
-		w.ok(err)
-		if strings.Contains(shown, `"file_ids": true`) {
-			break
-		}
-		if time.Now().After(deadline) {
-			w.t.Fatalf("the bucket has no file ids after a minute: %s", shown)
-		}
-	}
+		return b.FileIDs
+	})
 	_, err = w.DeleteBucketLifecycle(w.ctx, &s3.DeleteBucketLifecycleInput{Bucket: &w.name})
 	w.ok(err)
 }
