@@ -78,6 +78,7 @@ type Files struct {
 	archives  *semaphore.Weighted // memory of all visitors' archives, so that some is left for members
 	// largeListings bounds how many large folders are sorted at a time.
 	largeListings *semaphore.Weighted
+	listings      *lru.Cache[listingKey, *Listing]
 	drafts        *admission.Allotment // KiB of the spool
 	paths         *lru.Cache[pathKey, string]
 	movesReleased chan struct{} // wakes RunMoves
@@ -93,6 +94,7 @@ func New(o Options) *Files {
 		largeListings: semaphore.NewWeighted(maxLargeListings),
 		drafts:        admission.NewAllotment(SpoolBytes>>10, SpoolBytes>>12),
 		paths:         newPathCache(),
+		listings:      newListingCache(),
 		movesReleased: make(chan struct{}, 1),
 	}
 	return f

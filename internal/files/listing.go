@@ -11,7 +11,11 @@ import (
 	"golang.org/x/text/collate"
 	"golang.org/x/text/language"
 
+	"grange/internal/cluster/index/object"
+	"grange/internal/lib/id"
+	"grange/internal/lib/lru"
 	"grange/internal/store"
+	"grange/internal/store/access"
 )
 
 const (
@@ -51,16 +55,49 @@ type Listing struct {
 	// Next is empty if Entries is the whole folder. A folder too large for memory is cut into parts by the bytes of
 	// the names, and each part is sorted by itself. Next is then the after argument for the following part.
 	Next string
+
+	bytes int // of memory
 }
 
-// ListSorted lists what is directly in a folder. after is "" or a Listing.Next.
+// listingKey names a listing of a folder of a tree, as it is until anything below that folder changes.
+type listingKey struct {
+	bucket              id.Bucket
+	root, folder, after string
+	order               SortOrder
+	node                object.NodeID
+	changed             uint64
+}
+
+// newListingCache holds large listings, so that turning a page or opening the next file does not sort a folder again.
+func newListingCache() *lru.Cache[listingKey, *Listing] {
+	return &lru.Cache[listingKey, *Listing]{
+		MaxCost: maxListingBytes, Cost: func(_ listingKey, l *Listing) int64 { return int64(l.bytes) },
+	}
+}
+
+// ListSorted lists what is directly in a folder. after is "" or a Listing.Next. The listing may be shared with other
+// requests, and must not be changed.
 func (t *Tree) ListSorted(ctx context.Context, folder, after string, order SortOrder) (*Listing, error) {
-	return t.listSorted(ctx, folder, after, order, maxListingBytes)
+	if !t.top.hasIDs || t.top.File != "" || t.May(access.ListBucket, folder) != nil {
+		return t.listSorted(ctx, folder, after, order, maxListingBytes)
+	}
+	node, err := t.store.Folder(ctx, t.Bucket, t.Key(folder))
+	if err != nil || node.Objects <= listingBatch { // the listing meets the cause of a failure itself
+		return t.listSorted(ctx, folder, after, order, maxListingBytes)
+	}
+	key := listingKey{t.Bucket.ID, t.root, folder, after, order, node.ID, node.Changed}
+	if listing, ok := t.files.listings.Get(key); ok {
+		return listing, nil
+	}
+	listing, err := t.listSorted(ctx, folder, after, order, maxListingBytes)
+	if err == nil && len(listing.Entries) > listingBatch {
+		t.files.listings.Put(key, listing)
+	}
+	return listing, err
 }
 
 func (t *Tree) listSorted(ctx context.Context, folder, after string, order SortOrder, maxBytes int) (*Listing, error) {
 	listing := &Listing{Next: after}
-	used := 0
 	for batch := 0; ; batch++ {
 		if batch == 1 {
 			if err := t.files.largeListings.Acquire(ctx, 1); err != nil {
@@ -80,11 +117,11 @@ func (t *Tree) listSorted(ctx context.Context, folder, after string, order SortO
 			if e.Path != folder {
 				e.undated = !withMeta && !IsFolder(e.Path)
 				listing.Entries = append(listing.Entries, e)
-				used += listingEntryBytes + len(e.Path) + 4*(len(e.Path)-len(folder))
+				listing.bytes += listingEntryBytes + len(e.Path) + 4*(len(e.Path)-len(folder))
 			}
 		}
 		listing.Next = page.Next
-		if page.Next == "" || used >= maxBytes {
+		if page.Next == "" || listing.bytes >= maxBytes {
 			SortEntries(listing.Entries, order)
 			return listing, nil
 		}

@@ -86,14 +86,21 @@ func TestFolderPastTheMemoryBoundComesInSortedParts(t *testing.T) {
 	whole, err := w.tree().ListSorted(ctx, "", "", SortOrder{})
 	w.is(err, nil)
 	w.equal(whole.Entries[999].undated, true) // the last by its bytes
-	w.is(w.tree().ReadOwnDates(ctx, whole.Entries), nil)
-	for i, e := range whole.Entries {
+	dated := slices.Clone(whole.Entries)
+	w.is(w.tree().ReadOwnDates(ctx, dated), nil)
+	for i, e := range dated {
 		w.equal(e.Path, i)
 		w.equal(e.Modified.Unix()-1e9, i)
 	}
 	byDate, err := w.tree().ListSorted(ctx, "", "", SortOrder{Key: SortByDate})
 	w.is(err, nil)
 	w.equal(byDate.Entries[999].Path, 999)
+	again, err := w.tree().ListSorted(ctx, "", "", SortOrder{Key: SortByDate})
+	w.equal([]any{again == byDate, err}, []any{true, nil})
+	w.is(w.tree().SetProperties(ctx, "999", Description{Modified: time.Unix(1, 0)}), nil)
+	again, err = w.tree().ListSorted(ctx, "", "", SortOrder{Key: SortByDate})
+	w.is(err, nil)
+	w.equal(again.Entries[0].Path, 999)
 	first, err := w.tree().listSorted(ctx, "", "", SortOrder{}, 1)
 	w.is(err, nil)
 	rest, err := w.tree().listSorted(ctx, "", first.Next, SortOrder{}, 1)

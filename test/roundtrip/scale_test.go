@@ -149,7 +149,13 @@ func BenchmarkOneLargeFolder(b *testing.B) {
 	for _, size := range []int{10_000, 100_000} {
 		h.fill(filled, size, func(i int) string { return fmt.Sprintf("minutes %d.pdf", i) })
 		filled = size
-		b.Run(fmt.Sprint(size), func(b *testing.B) {
+		b.Run(fmt.Sprint("after-a-change/", size), func(b *testing.B) {
+			for b.Loop() {
+				h.send(h.dav, http.MethodPut, "/remote.php/webdav/note", "x", "")
+				h.send(h.console, http.MethodGet, "/files/"+h.id, "", "minutes 1.pdf")
+			}
+		})
+		b.Run(fmt.Sprint("unchanged/", size), func(b *testing.B) {
 			for b.Loop() {
 				h.send(h.console, http.MethodGet, "/files/"+h.id, "", "minutes 1.pdf")
 			}

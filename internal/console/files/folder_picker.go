@@ -92,10 +92,13 @@ func (c *request) listDestinations(p *folderPickerPage) error {
 	if c.Field("source") == p.Tree.ID() {
 		chosen = c.HTTP.PostForm["chosen"]
 	}
-	listing.Entries = slices.DeleteFunc(listing.Entries, func(e files.Entry) bool {
-		return !files.IsFolder(e.Path) || slices.Contains(chosen, e.Path)
-	})
-	p.Folders, p.Pager = c.cutPage(listing, func(after, page string) string {
+	destinations := &files.Listing{Next: listing.Next}
+	for _, e := range listing.Entries {
+		if files.IsFolder(e.Path) && !slices.Contains(chosen, e.Path) {
+			destinations.Entries = append(destinations.Entries, e)
+		}
+	}
+	p.Folders, p.Pager = c.cutPage(destinations, func(after, page string) string {
 		return p.Step(p.Tree.ID(), p.Path) + "&" + url.Values{"after": {after}, "page": {cmp.Or(page, "1")}}.Encode()
 	})
 	p.IsSource = p.Verb == "move" && len(chosen) > 0 &&

@@ -67,6 +67,8 @@ func (p *Pictures) At(path, etag string) (*shell.Picture, error) {
 
 // MostlyPictures tells whether a folder is best shown as a grid: more than half of its entries get a thumbnail.
 func MostlyPictures(entries []files.Entry) bool {
+	const sampleSize = 2000
+	entries = entries[:min(len(entries), sampleSize)]
 	pictures := 0
 	for i := range entries {
 		if shell.HasThumbnail(entries[i].Path) {
