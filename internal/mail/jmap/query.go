@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
+	"grange/internal/lib/inverted"
 	"grange/internal/lib/phrase"
 	"grange/internal/mail/mailbox"
-	"grange/internal/mail/mailbox/fulltext"
 	"grange/internal/mail/mailbox/search"
 	"grange/internal/mail/message/analysis"
 )
@@ -91,7 +91,7 @@ func (q *emailQuery) condition(name string, raw json.RawMessage) (search.Criteri
 
 // inFolder holds for the messages that are in any folder of which holds is true.
 func (q *emailQuery) inFolder(holds func(mailbox.FolderID) bool) search.Criterion {
-	var messages fulltext.Set
+	var messages inverted.Set
 	for _, f := range q.s.Folders {
 		if !holds(f.ID) {
 			continue
@@ -254,7 +254,7 @@ func (q *emailQuery) newestCandidates(ctx context.Context, s *search.Search, fai
 		return entries
 	}
 	return func(yield func(*mailbox.Entry) bool) {
-		var yielded fulltext.Set
+		var yielded inverted.Set
 		for e := range mailbox.NewestFirst(q.s.Folders, narrow) {
 			if !visible(e.Entry) || yielded.Has(uint32(e.Message)) {
 				continue

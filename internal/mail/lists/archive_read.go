@@ -10,8 +10,8 @@ import (
 
 	"grange/internal/lib/phrase"
 	"grange/internal/lib/spool"
+	"grange/internal/lib/words"
 	"grange/internal/mail/message"
-	"grange/internal/mail/message/analysis"
 	"grange/internal/store/db"
 )
 
@@ -168,11 +168,11 @@ func (l *openList) scanArchive(ctx context.Context, q db.Query, limit int, texts
 }
 
 // splitWords returns the words of a text in lower case and without accents, as the search of mailboxes has them.
-func splitWords(text string) (words []string) {
-	for word := range analysis.Words(text) {
-		words = append(words, string(word.Folded))
+func splitWords(text string) (found []string) {
+	for word := range words.Split(text) {
+		found = append(found, string(word.Folded))
 	}
-	return words
+	return found
 }
 
 // indexWords returns the distinct words of some texts and of a message's body, each after a space.

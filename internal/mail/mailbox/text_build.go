@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"grange/internal/lib/inverted"
 	"grange/internal/mail/mailbox/fulltext"
 	"grange/internal/store"
 )
@@ -20,8 +21,6 @@ const (
 	maxBatchTime = 20 * time.Second
 	// chunkBatchBytes is how much of a segment is stored in one commit.
 	chunkBatchBytes = 1 << 20
-	// maxMergeWidth is how many segments one merge reads.
-	maxMergeWidth = 32
 	// maxUnreadable is how many messages of a segment may fail to open. More are a fault of the node, not of the mail.
 	maxUnreadable = 100
 	// maxUnmerged is the number of segments at which merging comes before indexing more messages.
@@ -127,25 +126,15 @@ func (s *segmentMaker) firstGap() int {
 	return -1
 }
 
-// nextMerge returns the neighbouring segments to rewrite as one; nil if there are none. No segment of a merge is more
-// than half of it, so a message is rewritten at most once for each doubling of the index.
+// nextMerge returns the neighbouring segments to rewrite as one; nil if there are none.
 func (s *segmentMaker) nextMerge() (best []segmentRecord) {
-	const minWidth = 3
 	segments := s.manifest.Segments
-	for first := range segments {
-		var total, largest int64
-		messages := 0
-		for last := first; last < min(len(segments), first+maxMergeWidth); last++ {
-			total += segments[last].Bytes
-			largest = max(largest, segments[last].Bytes)
-			messages += segments[last].Messages
-			if total > fulltext.MaxBytes || messages > fulltext.MaxMessages || last > first && len(s.gapBefore(last)) > 0 {
-				break
-			}
-			if width := last - first + 1; width >= minWidth && width > len(best) && 2*largest <= total {
-				best = segments[first : last+1]
-			}
-		}
+	sizes := make([]inverted.Size, len(segments))
+	for i, record := range segments {
+		sizes[i] = inverted.Size{Bytes: record.Bytes, IDs: record.Messages, AfterGap: len(s.gapBefore(i)) > 0}
+	}
+	if from, to := inverted.ChooseMerge(sizes, inverted.MaxBytes); from < to {
+		best = segments[from:to]
 	}
 	for i := 0; best == nil && i < len(segments); i++ {
 		record := &segments[i]
@@ -175,8 +164,8 @@ func (s *segmentMaker) storeBatch(ctx context.Context) error {
 	return err
 }
 
-func (s *segmentMaker) newWriter(ctx context.Context) *fulltext.Writer {
-	return fulltext.NewWriter(s.segment.ids(), func(number int, chunk []byte) error {
+func (s *segmentMaker) newWriter(ctx context.Context) *inverted.Writer {
+	return inverted.NewWriter(s.segment.ids(), fulltext.ChunkBytes, func(number int, chunk []byte) error {
 		sealed := s.key.small.Seal([]byte{binaryFormat}, nil, chunk, s.segment.chunkPlace(number))
 		s.batch = append(s.batch, chunkWrite{key: s.segment.Chunks.key(number), data: sealed})
 		s.batchBytes += len(sealed)
@@ -261,7 +250,7 @@ func (s *segmentMaker) readMessages(ctx context.Context, builder *fulltext.Build
 // merge rewrites neighbouring segments as one, without the messages that are forgotten.
 func (s *segmentMaker) merge(ctx context.Context, records []segmentRecord) error {
 	s.segment.First, s.segment.Last = records[0].First, records[len(records)-1].Last
-	var keep fulltext.Set
+	var keep inverted.Set
 	for _, e := range s.segment.within(s.messages) {
 		keep.Add(uint32(e.Message))
 		s.segment.Messages++
@@ -272,7 +261,7 @@ func (s *segmentMaker) merge(ctx context.Context, records []segmentRecord) error
 	from := s.manifest.partition
 	from.Store = s.s.o.Store.Begin(ctx, store.RequestOptions{})
 	defer from.Store.End()
-	sources := make([]*fulltext.Segment, len(records))
+	sources := make([]*inverted.Segment, len(records))
 	for i := range records {
 		record := &records[i]
 		if record.LockedWith != 0 {
@@ -283,7 +272,7 @@ func (s *segmentMaker) merge(ctx context.Context, records []segmentRecord) error
 			return err
 		}
 	}
-	if err := fulltext.Merge(s.newWriter(ctx), sources, keep); err != nil {
+	if err := inverted.Merge(s.newWriter(ctx), sources, keep); err != nil {
 		return err
 	}
 	return s.publishSegment(ctx)

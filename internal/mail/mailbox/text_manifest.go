@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"grange/internal/lib/format"
-	"grange/internal/mail/mailbox/fulltext"
+	"grange/internal/lib/inverted"
 	"grange/internal/store"
 	"grange/internal/store/db"
 )
@@ -65,8 +65,8 @@ type segmentRecord struct {
 	StaleSince int64 `json:"stale_since,omitempty"`
 }
 
-func (s *segmentRecord) ids() fulltext.Range {
-	return fulltext.Range{First: uint32(s.First), Last: uint32(s.Last)}
+func (s *segmentRecord) ids() inverted.Range {
+	return inverted.Range{First: uint32(s.First), Last: uint32(s.Last)}
 }
 
 // within returns those of the messages that lie in the segment's range.

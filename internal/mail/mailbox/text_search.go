@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 
+	"grange/internal/lib/inverted"
 	"grange/internal/mail/mailbox/fulltext"
 	"grange/internal/store"
 	"grange/internal/store/db"
@@ -103,7 +104,10 @@ func (t *TextIndex) lookUpAll(
 		id := record.Chunks.ID
 		var err error
 		if t.open[id] == nil {
-			t.open[id], err = t.reader.m.openSegment(ctx, t.manifest.partition, record)
+			var opened *inverted.Segment
+			if opened, err = t.reader.m.openSegment(ctx, t.manifest.partition, record); err == nil {
+				t.open[id] = &fulltext.Segment{Segment: opened}
+			}
 		}
 		if err == nil {
 			err = condition(t.open[id], hits)
@@ -130,12 +134,12 @@ func (s *segmentRecord) chunkPlace(number int) []byte {
 	return fmt.Appendf(nil, "%s %d %d", s.Chunks.key(number), s.First, s.Last)
 }
 
-func (m *Mailbox) openSegment(ctx context.Context, p db.Partition, s *segmentRecord) (*fulltext.Segment, error) {
+func (m *Mailbox) openSegment(ctx context.Context, p db.Partition, s *segmentRecord) (*inverted.Segment, error) {
 	key, err := m.login.keys.unwrap(s.Key)
 	if err != nil {
 		return nil, err
 	}
-	return fulltext.Open(s.ids(), func(number int) ([]byte, error) {
+	return inverted.Open(s.ids(), func(number int) ([]byte, error) {
 		sealed, err := rawRows.Get(ctx, p, s.Chunks.key(number))
 		if err != nil {
 			return nil, &segmentError{s.Chunks.ID, err}

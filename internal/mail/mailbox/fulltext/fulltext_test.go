@@ -2,6 +2,7 @@ package fulltext
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"grange/internal/lib/inverted"
 	"grange/internal/mail/message/analysis"
 )
 
@@ -23,17 +25,34 @@ func (m memoryChunks) store(number int, chunk []byte) error {
 
 func (m memoryChunks) load(number int) ([]byte, error) { return m[number], nil }
 
+func open(ids inverted.Range, load func(int) ([]byte, error)) (*Segment, error) {
+	s, err := inverted.Open(ids, load)
+	return &Segment{Segment: s}, err
+}
+
+// firstKeys reads the directory of a segment.
+func firstKeys(directory []byte) (keys [][]byte) {
+	for {
+		size, n := binary.Uvarint(directory)
+		if size == 0 || size > uint64(len(directory)-n) {
+			return keys
+		}
+		keys = append(keys, directory[n:][:size])
+		directory = directory[n:][size:]
+	}
+}
+
 // build indexes texts as the messages from an id on.
 func build(t testing.TB, maxBytes int, first uint32, texts ...string) (memoryChunks, *Segment) {
 	t.Helper()
-	b, chunks, ids := NewBuilder(maxBytes), memoryChunks{}, Range{first, first + uint32(len(texts)) - 1}
+	b, chunks, ids := NewBuilder(maxBytes), memoryChunks{}, inverted.Range{First: first, Last: first + uint32(len(texts)) - 1}
 	for i, text := range texts {
 		if err := b.Add(first+uint32(i), strings.NewReader("\r\n"+text)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	err := b.Write(NewWriter(ids, chunks.store))
-	s, openErr := Open(ids, chunks.load)
+	err := b.Write(inverted.NewWriter(ids, ChunkBytes, chunks.store))
+	s, openErr := open(ids, chunks.load)
 	if err = errors.Join(err, openErr); err != nil {
 		t.Fatal(err)
 	}
@@ -60,25 +79,6 @@ func answers(t *testing.T, s *Segment, condition Condition, count uint32) string
 		}
 	}
 	return string(letters)
-}
-
-func TestPostingsSurviveEncoding(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
-	for range 2000 {
-		const end = 1 << (32 + fingerprintBits)
-		span := uint64(1)<<random.IntN(33+fingerprintBits) - 1
-		r := postingRange{last: span + random.Uint64N(end-span)}
-		r.first = r.last - span
-		ids := []uint64{r.last}
-		for range random.IntN(200) {
-			ids = append(ids, r.first+random.Uint64N(max(1, span>>random.IntN(12))))
-		}
-		slices.Sort(ids)
-		ids = slices.Compact(ids)
-		if got, err := decodePostings(nil, appendPostings(nil, ids, r), len(ids), r); !slices.Equal(got, ids) {
-			t.Fatalf("in %v: got %v, %v; want %v", r, got, err, ids)
-		}
-	}
 }
 
 func TestSegmentSaysWhatItKnows(t *testing.T) {
@@ -120,9 +120,10 @@ func TestPhraseLeavesFewMessagesToRead(t *testing.T) {
 	}
 	_, first := build(t, 8<<20, 1, texts[:messages/2]...)
 	_, second := build(t, 8<<20, messages/2+1, texts[messages/2:]...)
-	chunks, ids := memoryChunks{}, Range{1, messages}
-	err := Merge(NewWriter(ids, chunks.store), []*Segment{first, second}, Set{math.MaxUint64})
-	merged, openErr := Open(ids, chunks.load)
+	chunks, ids := memoryChunks{}, inverted.Range{First: 1, Last: messages}
+	w := inverted.NewWriter(ids, ChunkBytes, chunks.store)
+	err := inverted.Merge(w, []*inverted.Segment{first.Segment, second.Segment}, inverted.Set{math.MaxUint64})
+	merged, openErr := open(ids, chunks.load)
 	if err = errors.Join(err, openErr); err != nil {
 		t.Fatal(err)
 	}
@@ -155,20 +156,21 @@ func TestMergeKeepsEveryWordOfWhatIsKept(t *testing.T) {
 	_, first := build(t, 8<<20, 1, manyWords(words), "forgotten")
 	_, second := build(t, 8<<20, 3, "other", manyWords(words))
 	chunks := memoryChunks{}
-	if err := Merge(NewWriter(Range{1, 4}, chunks.store), []*Segment{first, second}, Set{1<<1 | 1<<3 | 1<<4}); err != nil {
+	w := inverted.NewWriter(inverted.Range{First: 1, Last: 4}, ChunkBytes, chunks.store)
+	if err := inverted.Merge(w, []*inverted.Segment{first.Segment, second.Segment}, inverted.Set{1<<1 | 1<<3 | 1<<4}); err != nil {
 		t.Fatal(err)
 	}
-	merged, err := Open(Range{1, 4}, chunks.load)
+	merged, err := open(inverted.Range{First: 1, Last: 4}, chunks.load)
 	if err != nil || len(chunks) < 4 {
 		t.Fatalf("got %d chunks, %v; want several", len(chunks), err)
 	}
 	for number, chunk := range chunks {
-		if bytes.Contains(chunk, []byte("forgotten")) || len(chunk)%paddingBytes != 0 {
+		if bytes.Contains(chunk, []byte("forgotten")) || len(chunk)%1024 != 0 {
 			t.Errorf("chunk %d has a forgotten word, or no padding", number)
 		}
 	}
 	wanted := []string{"w00000", "w11999"}
-	for _, key := range merged.firstKeys {
+	for _, key := range firstKeys(chunks[0]) {
 		if word, _, _ := strings.Cut(string(key), "\x00"); strings.HasPrefix(word, "w") {
 			wanted = append(wanted, word, word[:3])
 		}
@@ -185,8 +187,8 @@ func FuzzSegment(f *testing.F) {
 	chunks, _ := build(f, 1<<20, 1, "red wine", "white wine™")
 	f.Add(bytes.TrimRight(chunks[0], "\x00"), bytes.TrimRight(chunks[1], "\x00"), uint16(2))
 	f.Fuzz(func(t *testing.T, directory, chunk []byte, last uint16) {
-		ids := Range{1, uint32(last)}
-		s, err := Open(ids, func(number int) ([]byte, error) {
+		ids := inverted.Range{First: 1, Last: uint32(last)}
+		s, err := open(ids, func(number int) ([]byte, error) {
 			if number == 0 {
 				return append(bytes.Clone(directory), 0), nil
 			}
@@ -197,20 +199,21 @@ func FuzzSegment(f *testing.F) {
 		}
 		conditions := []Condition{bodyTerm(true, "w"), bodyTerm(false, "red", "wine"), BodyContains("ine"), HasAttachment}
 		for _, condition := range conditions {
-			if err := condition(s, new(Hits)); err != nil && !errors.Is(err, ErrDamaged) {
+			if err := condition(s, new(Hits)); err != nil && !errors.Is(err, inverted.ErrDamaged) {
 				t.Fatal(err)
 			}
 		}
 		copied := memoryChunks{}
-		if Merge(NewWriter(ids, copied.store), []*Segment{s}, slices.Repeat(Set{math.MaxUint64}, 1<<10)) != nil {
+		w := inverted.NewWriter(ids, ChunkBytes, copied.store)
+		if inverted.Merge(w, []*inverted.Segment{s.Segment}, slices.Repeat(inverted.Set{math.MaxUint64}, 1<<10)) != nil {
 			return
 		}
-		again, err := Open(ids, copied.load)
+		again, err := open(ids, copied.load)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, condition := range conditions {
-			if got := answers(t, again, condition, 9); len(s.firstKeys) == 1 && got != answers(t, s, condition, 9) {
+			if got := answers(t, again, condition, 9); len(firstKeys(directory)) == 1 && got != answers(t, s, condition, 9) {
 				t.Fatalf("the copy answers %s", got)
 			}
 		}

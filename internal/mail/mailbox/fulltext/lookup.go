@@ -6,8 +6,16 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"grange/internal/lib/inverted"
+	"grange/internal/lib/words"
 	"grange/internal/mail/message/analysis"
 )
+
+// Segment is a segment of a mailbox's index. It is for one goroutine.
+type Segment struct {
+	*inverted.Segment
+	unindexed *inverted.Set // nil: not read yet
+}
 
 // Condition adds what one segment knows about it to hits. After an error, hits is unchanged.
 type Condition func(s *Segment, hits *Hits) error
@@ -15,14 +23,14 @@ type Condition func(s *Segment, hits *Hits) error
 // HasTerm holds for the messages in which an analysis.Matcher finds the term.
 func HasTerm(t analysis.Term) Condition {
 	return func(s *Segment, hits *Hits) error {
-		var found Set
+		var found inverted.Set
 		for i := range t.Words {
 			next, err := s.withWord(t, i)
 			if err != nil {
 				return err
 			}
 			if i > 0 {
-				next.intersect(found)
+				next.Intersect(found)
 			}
 			found = next
 		}
@@ -34,42 +42,38 @@ func HasTerm(t analysis.Term) Condition {
 }
 
 // withWord returns the messages that have a word of a term, and may have it right behind the word before.
-func (s *Segment) withWord(t analysis.Term, i int) (Set, error) {
+func (s *Segment) withWord(t analysis.Term, i int) (inverted.Set, error) {
 	prefix, isWhole := []byte(t.Words[i]), !t.Prefix || i < len(t.Words)-1
 	if isWhole {
 		prefix = append(prefix, 0)
 	}
-	found, err := s.withKeys(prefix, func(key []byte) bool { return analysis.Fields(key[len(key)-1])&t.Fields != 0 })
+	found, err := s.Find(prefix, func(key []byte) bool { return analysis.Fields(key[len(key)-1])&t.Fields != 0 })
 	if err != nil || i == 0 || !isWhole || len(found) == 0 {
 		return found, err
 	}
 	paired, err := s.withPair(pairHash(wordHash(t.Words[i-1])|1, wordHash(t.Words[i])|1))
-	found.intersect(paired)
+	found.Intersect(paired)
 	return found, err
 }
 
 // withPair returns the messages that have two neighbouring words with a hash.
-func (s *Segment) withPair(hash uint32) (found Set, _ error) {
-	key := pairKey(hash >> fingerprintBits)
-	c := s.seek(key)
-	for c.next() && bytes.Compare(c.key, key) <= 0 {
-		if !bytes.Equal(c.key, key) {
-			continue
-		}
-		postings, err := c.appendIDs(nil)
-		for _, posting := range slices.Backward(postings) {
-			if uint32(posting)&fingerprintMask == hash&fingerprintMask {
-				found.Add(uint32(posting >> fingerprintBits))
-			}
-		}
-		return found, err
+func (s *Segment) withPair(hash uint32) (found inverted.Set, _ error) {
+	c := s.Scan(inverted.TaggedKey(uint16(hash>>fingerprintBits)), nil)
+	if !c.Next() {
+		return nil, c.Err()
 	}
-	return nil, c.err
+	postings, err := c.AppendPostings(nil)
+	for _, posting := range slices.Backward(postings) {
+		if uint32(posting)&fingerprintMask == hash&fingerprintMask {
+			found.Add(uint32(posting >> fingerprintBits))
+		}
+	}
+	return found, err
 }
 
 // HasAttachment holds for the messages whose summary says so.
 func HasAttachment(s *Segment, hits *Hits) error {
-	found, err := s.withKeys([]byte(attachmentKey), nil)
+	found, err := s.Find([]byte(attachmentKey), nil)
 	if err != nil {
 		return err
 	}
@@ -85,19 +89,19 @@ func BodyContains(folded string) Condition {
 	}
 	run := []byte(slices.MaxFunc(runs, func(a, b string) int { return cmp.Compare(len(a), len(b)) }))
 	return func(s *Segment, hits *Hits) error {
-		unsure, err := s.withKeys([]byte(irregularKey), nil)
+		unsure, err := s.Find([]byte(irregularKey), nil)
 		if err != nil {
 			return err
 		}
-		var found Set
-		var ids []uint64
-		c := s.seek([]byte(firstWordKey))
-		for c.next() {
-			if string(c.key) < firstWordKey || analysis.Fields(c.key[len(c.key)-1])&(analysis.Body|substringField) == 0 {
+		var found inverted.Set
+		c := s.Scan(nil, []byte(firstWordKey))
+		for c.Next() {
+			key := c.Key()
+			if analysis.Fields(key[len(key)-1])&(analysis.Body|substringField) == 0 {
 				continue
 			}
-			word := c.key[:max(0, len(c.key)-2)]
-			contains, mayBeCut := bytes.Contains(word, run), len(word) > analysis.MaxWordBytes-utf8.UTFMax
+			word := key[:max(0, len(key)-2)]
+			contains, mayBeCut := bytes.Contains(word, run), len(word) > words.MaxBytes-utf8.UTFMax
 			if !contains && !mayBeCut {
 				continue
 			}
@@ -105,53 +109,26 @@ func BodyContains(folded string) Condition {
 			if contains && len(run) == len(folded) {
 				to = &found
 			}
-			if ids, err = c.addTo(to, ids); err != nil {
+			if err := c.AddTo(to); err != nil {
 				return err
 			}
 		}
-		if c.err != nil {
-			return c.err
+		if c.Err() != nil {
+			return c.Err()
 		}
 		return s.record(hits, found, unsure)
 	}
 }
 
 // record is Hits.record for the segment's range, without the messages that it has not indexed.
-func (s *Segment) record(hits *Hits, found Set, unsure ...Set) error {
+func (s *Segment) record(hits *Hits, found inverted.Set, unsure ...inverted.Set) error {
 	if s.unindexed == nil {
-		unindexed, err := s.withKeys([]byte(unindexedKey), nil)
+		unindexed, err := s.Find([]byte(unindexedKey), nil)
 		if err != nil {
 			return err
 		}
 		s.unindexed = &unindexed
 	}
-	hits.record(s.ids, found, append(unsure, *s.unindexed)...)
+	hits.record(s.Range(), found, append(unsure, *s.unindexed)...)
 	return nil
-}
-
-// withKeys returns the messages of all keys that have a prefix and are wanted; nil wants all.
-func (s *Segment) withKeys(prefix []byte, wanted func(key []byte) bool) (found Set, err error) {
-	var ids []uint64
-	c := s.seek(prefix)
-	for c.next() {
-		matches := bytes.HasPrefix(c.key, prefix)
-		if !matches && bytes.Compare(c.key, prefix) > 0 {
-			break
-		}
-		if matches && (wanted == nil || wanted(c.key)) {
-			if ids, err = c.addTo(&found, ids); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return found, c.err
-}
-
-// addTo adds the ids of the current key to a set. It returns the buffer, for the next call.
-func (c *keyCursor) addTo(to *Set, buffer []uint64) ([]uint64, error) {
-	ids, err := c.appendIDs(buffer[:0])
-	for _, id := range slices.Backward(ids) { // the set grows once
-		to.Add(uint32(id))
-	}
-	return ids, err
 }

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
+	"grange/internal/lib/words"
 	"grange/internal/mail/mailbox"
 	"grange/internal/mail/mailbox/fulltext"
 	"grange/internal/mail/message"
-	"grange/internal/mail/message/analysis"
 )
 
 // verdict is ordered so that "and" is the minimum, and "not" the negative.
@@ -150,7 +150,7 @@ func addressContains(f message.Field, folded string) bool {
 // Body holds if the text is a substring of a part that is text, or of the header of an attached message. Case, accents
 // and HTML markup do not count: BODY and TEXT may match flexibly (RFC 9051, 6.4.4).
 func Body(text string) Criterion {
-	text = analysis.Fold(text)
+	text = words.Fold(text)
 	scan := anyPart(func(p *message.Part) (bool, error) {
 		switch {
 		case p.Message != nil:
@@ -177,7 +177,7 @@ func Body(text string) Criterion {
 
 // Text holds if the text is in the Body or, by the same rules, in any header.
 func Text(text string) Criterion {
-	folded := analysis.Fold(text)
+	folded := words.Fold(text)
 	return Or(anyPart(func(p *message.Part) (bool, error) { return headerContains(p.Header, folded), nil }), Body(text))
 }
 
@@ -201,7 +201,7 @@ func anyPart(holds func(*message.Part) (bool, error)) Criterion {
 
 func headerContains(h message.Header, folded string) bool {
 	for f := range h.Fields() {
-		if strings.Contains(analysis.Fold(f.Name()+": "+f.Text()), folded) {
+		if strings.Contains(words.Fold(f.Name()+": "+f.Text()), folded) {
 			return true
 		}
 	}

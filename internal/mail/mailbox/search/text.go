@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"grange/internal/lib/words"
 	"grange/internal/mail/message"
 	"grange/internal/mail/message/analysis"
 )
@@ -14,13 +15,13 @@ import (
 // Fold gives the form in which header fields are compared and ordered: that of i;unicode-casemap (RFC 5051).
 func Fold(s string) string { return norm.NFKD.String(strings.Map(unicode.ToTitle, s)) }
 
-// partContains looks for a text, in the form of analysis.Fold, in a part of any length.
+// partContains looks for a text, in the form of words.Fold, in a part of any length.
 func partContains(p *message.Part, folded string) (bool, error) {
 	var window []byte
 	found := folded == ""
 	err := analysis.PartText(p, func(text string) bool {
 		window = append(window[:0], window[max(0, len(window)-len(folded)):]...)
-		window = analysis.AppendFold(window, text)
+		window = words.AppendFold(window, text)
 		found = bytes.Contains(window, []byte(folded))
 		return !found
 	})

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"grange/internal/lib/words"
 	"grange/internal/mail/message"
-	"grange/internal/mail/message/analysis"
 )
 
 // Finding, sorting and threading are tested by the dialogues of package imap.
@@ -28,7 +28,7 @@ func TestTextIsFoundAcrossReads(t *testing.T) {
 			t.Fatal(err)
 		}
 		for text, want := range map[string]bool{"ÉTÉ 日本": true, "ete": true, "hiver": false} {
-			if got, err := partContains(root, analysis.Fold(text)); got != want || err != nil {
+			if got, err := partContains(root, words.Fold(text)); got != want || err != nil {
 				t.Errorf("%s: got %v, %v", text, got, err)
 			}
 		}

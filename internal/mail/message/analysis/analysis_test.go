@@ -8,32 +8,9 @@ import (
 	"unicode/utf8"
 
 	"grange/internal/lib/phrase"
+	"grange/internal/lib/words"
 	"grange/internal/mail/message"
 )
-
-func TestWordsAreFolded(t *testing.T) {
-	for text, want := range map[string]string{
-		"La RÉUNION à l’école":                "la reunion a l ecole",
-		"re\u0301union Cœur Straße STRAẞE":    "reunion coeur strasse strasse",
-		"Łódź Ærø İstanbul ıslak":             "lodz aero istanbul islak",
-		"ΟΔΟΣ οδός Ёлка":                      "οδοσ οδοσ елка",
-		"ada.l@example.org, 3,50\u00a0€ a_b":  "ada l example org 3 50 a b",
-		"as\u00adsem\u00adblée a\u200bb ﬁn":   "assemblee a b fin",
-		"東京タワーへ行くＡＢ":                          "東 京 タ ワ ー へ 行 く ab",
-		"ｶﾞｽ ガス":                              "カ\u3099 ス カ\u3099 ス",
-		"हिंदी שָׁלוֹם":                       "हिंदी שלום",
-		"aujourdʼhui — «oui» 👍 \xff\u0301 ok": "aujourd hui oui ok",
-		strings.Repeat("я", 99):               strings.Repeat("я", MaxWordBytes/2),
-	} {
-		var got []string
-		for w := range Words(text) {
-			got = append(got, string(w.Folded))
-		}
-		if strings.Join(got, " ") != want {
-			t.Errorf("%q: got %q, want %q", text, got, want)
-		}
-	}
-}
 
 const sample = "From: =?iso-8859-1?q?Andr=E9?= <andre@example.org>\r\nTo: ada@example.net\r\nCc: Zoé <z@example.net>\r\n" +
 	"Subject: =?utf-8?b?UsOpdW5pb24=?= de mars\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n" +
@@ -144,11 +121,11 @@ func FuzzQuery(f *testing.F) {
 		snippet, err := BodySnippet(root, q.Terms)
 		got := snippet.HTML()
 		bare := strings.NewReplacer("<mark>", "", "</mark>", "").Replace(got)
-		if err != nil || len(got) > maxSnippetBytes || !utf8.ValidString(got) || strings.ContainsAny(bare, "<>") {
+		if err != nil || len(got) > words.MaxSnippetBytes || !utf8.ValidString(got) || strings.ContainsAny(bare, "<>") {
 			t.Fatalf("got the snippet %q, %v", got, err)
 		}
-		for w := range Words(text) {
-			if len(w.Folded) == 0 || len(w.Folded) > MaxWordBytes || w.Start >= w.End || w.End > len(text) {
+		for w := range words.Split(text) {
+			if len(w.Folded) == 0 || len(w.Folded) > words.MaxBytes || w.Start >= w.End || w.End > len(text) {
 				t.Fatalf("got the word %+v", w)
 			}
 		}

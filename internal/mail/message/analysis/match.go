@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"grange/internal/lib/words"
 	"grange/internal/mail/message"
 )
 
@@ -17,7 +18,7 @@ type phraseTracker struct {
 type partialMatch struct{ words, start int }
 
 // next takes the next word of the text, and reports the start of a match that ends with it.
-func (t *phraseTracker) next(w Word) (start int, found bool) {
+func (t *phraseTracker) next(w words.Word) (start int, found bool) {
 	if len(t.Words) == 0 || len(t.partial) == 0 && t.Words[0][0] != w.Folded[0] {
 		return 0, false
 	}
@@ -70,7 +71,7 @@ func (m *Matcher) Add(p Passage) bool {
 	if len(active) == 0 {
 		return m.missing > 0
 	}
-	for w := range Words(p.Text) {
+	for w := range words.Split(p.Text) {
 		for _, i := range active {
 			if _, found := m.trackers[i].next(w); found && !m.found[i] {
 				m.found[i] = true
@@ -104,12 +105,9 @@ func Match(root *message.Part, terms []Term) (bool, error) {
 	return m.Matches(), err
 }
 
-// textSpan is a range of bytes in a text.
-type textSpan struct{ start, end int }
-
 // firstMatches returns the first match of any wanted term in text, and those that end within so many bytes after its
 // start. The spans are ascending and do not overlap.
-func firstMatches(text string, field Fields, terms []Term, within int) []textSpan {
+func firstMatches(text string, field Fields, terms []Term, within int) []words.Span {
 	var trackers []phraseTracker
 	for _, t := range terms {
 		if t.Fields&field != 0 && !t.Excluded {
@@ -119,21 +117,21 @@ func firstMatches(text string, field Fields, terms []Term, within int) []textSpa
 	if len(trackers) == 0 {
 		return nil
 	}
-	var spans, merged []textSpan
-	for w := range Words(text) {
-		if len(spans) > 0 && w.Start > spans[0].start+within {
+	var spans, merged []words.Span
+	for w := range words.Split(text) {
+		if len(spans) > 0 && w.Start > spans[0].Start+within {
 			break
 		}
 		for i := range trackers {
 			if start, found := trackers[i].next(w); found {
-				spans = append(spans, textSpan{start, w.End})
+				spans = append(spans, words.Span{Start: start, End: w.End})
 			}
 		}
 	}
-	slices.SortFunc(spans, func(a, b textSpan) int { return cmp.Compare(a.start, b.start) })
+	slices.SortFunc(spans, func(a, b words.Span) int { return cmp.Compare(a.Start, b.Start) })
 	for _, s := range spans {
-		if last := len(merged) - 1; last >= 0 && s.start <= merged[last].end {
-			merged[last].end = max(merged[last].end, s.end)
+		if last := len(merged) - 1; last >= 0 && s.Start <= merged[last].End {
+			merged[last].End = max(merged[last].End, s.End)
 		} else {
 			merged = append(merged, s)
 		}

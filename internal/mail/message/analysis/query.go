@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"grange/internal/lib/phrase"
+	"grange/internal/lib/words"
 )
 
 // Limits of a query. A longer one is refused.
@@ -87,14 +88,14 @@ func (p *queryParser) parse() (Query, error) {
 		}
 	}
 	// Punctuation among words is ignored. By itself it finds nothing, rather than everything.
-	q, words := p.query, 0
+	q, count := p.query, 0
 	for _, t := range q.Terms {
-		words += len(t.Words)
+		count += len(t.Words)
 	}
-	if words > 0 {
+	if count > 0 {
 		q.Terms = slices.DeleteFunc(q.Terms, func(t Term) bool { return len(t.Words) == 0 })
 	}
-	if len(q.Terms) > MaxTerms || words > MaxQueryWords {
+	if len(q.Terms) > MaxTerms || count > MaxQueryWords {
 		return Query{}, invalidQuery(phrase.New("search.too-long"))
 	}
 	return q, nil
@@ -132,12 +133,12 @@ func (p *queryParser) condition() error {
 	if !quoted {
 		value = cutElision(value)
 	}
-	for w := range Words(value) {
+	for w := range words.Split(value) {
 		t.Words = append(t.Words, string(w.Folded))
 	}
 	if len(t.Words) > 0 && !quoted {
 		last := t.Words[len(t.Words)-1]
-		t.Prefix = !IsUnspaced([]byte(last)) && (utf8.RuneCountInString(last) > 1 || strings.HasSuffix(value, "*"))
+		t.Prefix = !words.IsUnspaced([]byte(last)) && (utf8.RuneCountInString(last) > 1 || strings.HasSuffix(value, "*"))
 	}
 	p.query.Terms = append(p.query.Terms, t)
 	return nil
@@ -145,7 +146,7 @@ func (p *queryParser) condition() error {
 
 // cutElision removes a French article or pronoun such as "l'", so that "l'école" also finds "une école".
 func cutElision(value string) string {
-	before, after, found := strings.Cut(Fold(value), "'")
+	before, after, found := strings.Cut(words.Fold(value), "'")
 	if found && len(after) > 1 && slices.Contains([]string{"c", "d", "j", "l", "m", "n", "qu", "s", "t"}, before) {
 		return after
 	}
@@ -168,7 +169,7 @@ func (p *queryParser) takeOperator() string {
 	if p.zone == nil || !found || len(name) > len("filename") {
 		return ""
 	}
-	name = Fold(name)
+	name = words.Fold(name)
 	if fieldOperators[name] == 0 && !slices.Contains(otherOperators, name) {
 		return ""
 	}
@@ -215,7 +216,7 @@ func (p *queryParser) takeValue() (value string, quoted bool) {
 }
 
 func (p *queryParser) setFlag(operator, value string, wanted bool) error {
-	switch operator + ":" + Fold(value) {
+	switch operator + ":" + words.Fold(value) {
 	case "has:attachment", "has:attachments":
 		p.query.HasAttachment = &wanted
 	case "is:unread":

@@ -1,12 +1,12 @@
-package analysis
+package words
 
 import (
 	"testing"
 
-	"github.com/clipperhouse/uax29/v2/words"
+	uax29 "github.com/clipperhouse/uax29/v2/words"
 )
 
-// Words relies on this when it takes a Latin run as one segment. Stored indexes would differ otherwise.
+// Split relies on this when it takes a Latin run as one segment. Stored indexes would differ otherwise.
 func TestUnicodePutsNoWordBoundaryIntoALatinRun(t *testing.T) {
 	latin := 0
 	for r := rune(0x80); r < 0x400; r++ {
@@ -15,7 +15,7 @@ func TestUnicodePutsNoWordBoundaryIntoALatinRun(t *testing.T) {
 			continue
 		}
 		latin++
-		if segments := words.FromString(run); !segments.Next() || segments.Value() != run {
+		if segments := uax29.FromString(run); !segments.Next() || segments.Value() != run {
 			t.Errorf("%q has a word boundary", run)
 		}
 	}

@@ -1,26 +1,23 @@
-// Package analysis turns mail into searchable words, and what people type into a search box into queries. The search of
-// mailboxes and that of list archives share it. It keeps no state and stores nothing.
+// Package words splits text into words without case and accents, and cuts snippets out of it. The searches of mail and
+// of files share it.
 //
-// [Walk] yields the text that a reader sees in a message, [Words] splits text into folded words, [ParseQuery] reads a
-// query, a [Matcher] tests text against its terms, and [Snippet] marks the matches.
-//
-// Stored indexes depend on the exact output of Walk and Words. Whoever changes it raises [Version].
-package analysis
+// Stored indexes depend on the exact output of [Split] and [Fold]. Whoever changes it raises [Version].
+package words
 
 import (
 	"iter"
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/clipperhouse/uax29/v2/words"
+	uax29 "github.com/clipperhouse/uax29/v2/words"
 	"golang.org/x/text/unicode/norm"
 )
 
 // Version identifies the rules of this package. An index that was made with other rules must be rebuilt.
 const Version = 1
 
-// MaxWordBytes is how much of a folded word counts. Longer words are cut, in texts and in queries alike.
-const MaxWordBytes = 64
+// MaxBytes is how much of a folded word counts. Longer words are cut, in texts and in queries alike.
+const MaxBytes = 64
 
 // Word is one word of a text.
 type Word struct {
@@ -30,12 +27,12 @@ type Word struct {
 	Start, End int
 }
 
-// Words splits text at the word boundaries of Unicode (UAX #29), and also at all punctuation inside a word, so that
+// Split splits text at the word boundaries of Unicode (UAX #29), and also at all punctuation inside a word, so that
 // "l'école" and "ada@example.org" have parts that can be searched for. In scripts that are written without spaces, each
 // character is a word.
-func Words(text string) iter.Seq[Word] {
+func Split(text string) iter.Seq[Word] {
 	return func(yield func(Word) bool) {
-		s := wordSplitter{yield: yield, folded: make([]byte, 0, 2*MaxWordBytes)}
+		s := wordSplitter{yield: yield, folded: make([]byte, 0, 2*MaxBytes)}
 		for start := 0; start < len(text) && !s.stopped; {
 			end, ascii := runEnd(text, start)
 			switch {
@@ -75,7 +72,7 @@ type wordSplitter struct {
 }
 
 func (s *wordSplitter) asciiWord(word string, offset int) {
-	folded := s.folded[:min(len(word), MaxWordBytes)]
+	folded := s.folded[:min(len(word), MaxBytes)]
 	for i := range folded {
 		folded[i] = word[i] | 0x20 // digits have this bit already
 	}
@@ -96,7 +93,7 @@ func isLatin(run string) bool {
 }
 
 func (s *wordSplitter) unicodeRun(run string, offset int) {
-	for segments := words.FromString(run); segments.Next() && !s.stopped; {
+	for segments := uax29.FromString(run); segments.Next() && !s.stopped; {
 		s.segment(segments.Value(), offset+segments.Start())
 	}
 }
@@ -124,14 +121,14 @@ func (s *wordSplitter) addRune(r rune, offset int) {
 		s.flush()
 		return
 	}
-	if len(s.folded) <= MaxWordBytes {
+	if len(s.folded) <= MaxBytes {
 		s.folded = appendFolded(s.folded, r)
 	}
 	s.end = offset + utf8.RuneLen(r)
 }
 
 func (s *wordSplitter) flush() {
-	n := min(len(s.folded), MaxWordBytes)
+	n := min(len(s.folded), MaxBytes)
 	for n < len(s.folded) && !utf8.RuneStart(s.folded[n]) {
 		n--
 	}
@@ -196,7 +193,7 @@ func appendFolded(to []byte, r rune) []byte {
 	return appendDecomposed(to, r)
 }
 
-// foldedLatin saves the lookups for the accented letters that most mail has.
+// foldedLatin saves the lookups for the accented letters that most texts have.
 var foldedLatin = func() (folded [lastLatin - firstLatin + 1]string) {
 	for i := range folded {
 		folded[i] = string(appendDecomposed(nil, firstLatin+rune(i)))

@@ -1,4 +1,4 @@
-package fulltext
+package inverted
 
 import (
 	"bytes"
@@ -7,32 +7,32 @@ import (
 )
 
 const (
-	// chunkBytes is the size at which a chunk is full. Its last posting list may make it longer.
-	chunkBytes = 64 << 10
 	// paddingBytes is the unit of a chunk's size, which therefore does not show whether one word was new.
 	paddingBytes = 1 << 10
 )
 
 // Limits of a segment, which keep each chunk and the directory under a megabyte.
 const (
-	MaxMessages = 1 << 17
-	MaxBytes    = 512 << 20
+	MaxIDs   = 1 << 17
+	MaxBytes = 512 << 20
 )
 
 // Writer encodes a segment. It stores the chunks from number 1 on, and last the directory as number 0.
 type Writer struct {
-	ids       Range
-	store     func(number int, chunk []byte) error
-	chunks    int
-	directory []byte
-	chunk     []byte
-	lastKey   []byte
-	postings  []byte
+	ids        Range
+	chunkBytes int
+	store      func(number int, chunk []byte) error
+	chunks     int
+	directory  []byte
+	chunk      []byte
+	lastKey    []byte
+	postings   []byte
 }
 
-// NewWriter begins a segment. store must not keep the chunk that it gets.
-func NewWriter(ids Range, store func(number int, chunk []byte) error) *Writer {
-	return &Writer{ids: ids, store: store}
+// NewWriter begins a segment. A chunk is full at chunkBytes; its last posting list may make it longer. store must not
+// keep the chunk that it gets.
+func NewWriter(ids Range, chunkBytes int, store func(number int, chunk []byte) error) *Writer {
+	return &Writer{ids: ids, chunkBytes: chunkBytes, store: store}
 }
 
 func appendBytes(to, b []byte) []byte { return append(binary.AppendUvarint(to, uint64(len(b))), b...) }
@@ -55,7 +55,7 @@ func (w *Writer) add(key []byte, ids []uint64) error {
 	w.chunk = binary.AppendUvarint(w.chunk, uint64(len(ids)))
 	w.chunk = binary.AppendUvarint(w.chunk, uint64(shared))
 	w.chunk = appendBytes(appendBytes(w.chunk, key[shared:]), w.postings)
-	if len(w.chunk) < chunkBytes {
+	if len(w.chunk) < w.chunkBytes {
 		return nil
 	}
 	return w.flush()
@@ -113,9 +113,8 @@ type Segment struct {
 	load      func(number int) ([]byte, error)
 	firstKeys [][]byte // of the chunks from number 1 on
 
-	loaded    int // the number of chunk; 0: none
-	chunk     []byte
-	unindexed *Set // nil: not read yet
+	loaded int // the number of chunk; 0: none
+	chunk  []byte
 }
 
 // Open reads the directory of a segment. The errors of load are passed on, here and later.
@@ -134,29 +133,77 @@ func Open(ids Range, load func(number int) ([]byte, error)) (*Segment, error) {
 	return s, nil
 }
 
-// keyCursor goes through the keys of a segment in ascending order.
-type keyCursor struct {
+// Range returns the ids that the segment covers.
+func (s *Segment) Range() Range { return s.ids }
+
+// Find returns the ids of all keys that have a prefix and are wanted; nil wants all.
+func (s *Segment) Find(prefix []byte, wanted func(key []byte) bool) (found Set, err error) {
+	c := s.Scan(prefix, nil)
+	for c.Next() {
+		if wanted == nil || wanted(c.key) {
+			if err := c.AddTo(&found); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return found, c.err
+}
+
+// Cursor goes through the keys of a segment in ascending order.
+type Cursor struct {
 	segment   *Segment
 	nextChunk int
 	fields    fieldReader
 	err       error
+	prefix    []byte
+	from      []byte // nil: it has been reached
 
 	key      []byte
 	count    int
 	postings []byte
+	buffer   []uint64
 }
 
 // seek returns a cursor whose first key is at most from, unless all keys are higher.
-func (s *Segment) seek(from []byte) *keyCursor {
+func (s *Segment) seek(from []byte) *Cursor {
 	after, exact := slices.BinarySearchFunc(s.firstKeys, from, bytes.Compare)
 	if exact {
 		after++
 	}
-	return &keyCursor{segment: s, nextChunk: max(1, after), fields: fieldReader{rest: []byte{0}}}
+	return &Cursor{segment: s, nextChunk: max(1, after), fields: fieldReader{rest: []byte{0}}}
 }
 
-// next moves to the next key. It returns false at the end, and after an error.
-func (c *keyCursor) next() bool {
+// Scan returns a cursor before the keys that have a prefix and are at least from.
+func (s *Segment) Scan(prefix, from []byte) *Cursor {
+	if bytes.Compare(from, prefix) < 0 {
+		from = prefix
+	}
+	c := s.seek(from)
+	c.prefix, c.from = prefix, from
+	return c
+}
+
+// Next moves to the next key. It returns false at the end, and after an error; it is then not called again.
+func (c *Cursor) Next() bool {
+	for c.step() {
+		if c.from == nil || bytes.Compare(c.key, c.from) >= 0 {
+			c.from = nil
+			return bytes.HasPrefix(c.key, c.prefix)
+		}
+	}
+	return false
+}
+
+// Key is valid until the next call of Next.
+func (c *Cursor) Key() []byte { return c.key }
+
+// Count is the number of the key's postings.
+func (c *Cursor) Count() int { return c.count }
+
+// Err is why Next has returned false before the end.
+func (c *Cursor) Err() error { return c.err }
+
+func (c *Cursor) step() bool {
 	count := c.fields.number()
 	for count == 0 && !c.fields.damaged {
 		if !c.loadChunk() {
@@ -166,7 +213,7 @@ func (c *keyCursor) next() bool {
 	}
 	shared, suffix := c.fields.number(), c.fields.bytes()
 	c.postings = c.fields.bytes()
-	if c.fields.damaged || shared > uint64(len(c.key)) || int(shared)+len(suffix) > maxKeyBytes ||
+	if c.fields.damaged || shared > uint64(len(c.key)) || int(shared)+len(suffix) > MaxKeyBytes ||
 		bytes.Compare(suffix, c.key[shared:]) <= 0 || count > 8*uint64(len(c.postings)) {
 		c.err = ErrDamaged
 		return false
@@ -176,7 +223,7 @@ func (c *keyCursor) next() bool {
 	return true
 }
 
-func (c *keyCursor) loadChunk() bool {
+func (c *Cursor) loadChunk() bool {
 	s := c.segment
 	if c.nextChunk > len(s.firstKeys) {
 		return false
@@ -194,18 +241,28 @@ func (c *keyCursor) loadChunk() bool {
 	return true
 }
 
-// appendIDs decodes the postings of the current key: message ids, shifted by idShift.
-func (c *keyCursor) appendIDs(ids []uint64) ([]uint64, error) {
+// AppendPostings decodes the postings of the current key: ids, with their tags if the key has TaggedPrefix.
+func (c *Cursor) AppendPostings(ids []uint64) ([]uint64, error) {
 	return decodePostings(ids, c.postings, c.count, c.segment.ids.postings(c.key))
 }
 
-// Merge writes one segment with the messages of others that are in keep. The sources are in the order of their ranges,
+// AddTo adds the ids of the current key to a set.
+func (c *Cursor) AddTo(to *Set) (err error) {
+	c.buffer, err = c.AppendPostings(c.buffer[:0])
+	shift := idShift(c.key)
+	for _, posting := range slices.Backward(c.buffer) { // the set grows once
+		to.Add(uint32(posting >> shift))
+	}
+	return err
+}
+
+// Merge writes one segment with the ids of others that are in keep. The sources are in the order of their ranges,
 // which do not overlap and lie within the writer's.
 func Merge(w *Writer, sources []*Segment, keep Set) error {
-	var cursors []*keyCursor // those that are at a key
+	var cursors []*Cursor // those that are at a key
 	for _, s := range sources {
 		c := s.seek(nil)
-		if c.next() {
+		if c.Next() {
 			cursors = append(cursors, c)
 		} else if c.err != nil {
 			return c.err
@@ -214,7 +271,7 @@ func Merge(w *Writer, sources []*Segment, keep Set) error {
 	var key []byte
 	var ids []uint64
 	for len(cursors) > 0 {
-		lowest := slices.MinFunc(cursors, func(a, b *keyCursor) int { return bytes.Compare(a.key, b.key) })
+		lowest := slices.MinFunc(cursors, func(a, b *Cursor) int { return bytes.Compare(a.key, b.key) })
 		key = append(key[:0], lowest.key...)
 		ids = ids[:0]
 		for i := 0; i < len(cursors); i++ {
@@ -223,10 +280,10 @@ func Merge(w *Writer, sources []*Segment, keep Set) error {
 				continue
 			}
 			var err error
-			if ids, err = c.appendIDs(ids); err != nil {
+			if ids, err = c.AppendPostings(ids); err != nil {
 				return err
 			}
-			if c.next() {
+			if c.Next() {
 				continue
 			}
 			if c.err != nil {

@@ -1,4 +1,4 @@
-package fulltext
+package inverted
 
 import (
 	"encoding/binary"
