@@ -12,7 +12,7 @@ type Size struct {
 }
 
 // ChooseMerge returns the neighbours segments[from:to] to rewrite as one of at most maxBytes; from == to if there are
-// none. No segment of a merge is more than half of it, so an id is rewritten at most once for each doubling of an index.
+// none. No segment of a merge is more than half of it, so an id is rewritten at most once each time an index doubles.
 func ChooseMerge(segments []Size, maxBytes int64) (from, to int) {
 	const minWidth = 3
 	for first := range segments {

@@ -106,7 +106,7 @@ func (q *emailQuery) inFolder(holds func(mailbox.FolderID) bool) search.Criterio
 }
 
 var conditionFields = map[string]analysis.Fields{
-	"body": analysis.Body | analysis.FileName, "subject": analysis.Subject, "from": analysis.From, "to": analysis.To,
+	"body": analysis.ContentFields, "subject": analysis.Subject, "from": analysis.From, "to": analysis.To,
 	"cc": analysis.Cc, "bcc": analysis.Bcc,
 }
 

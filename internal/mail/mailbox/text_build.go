@@ -9,8 +9,11 @@ import (
 	"slices"
 	"time"
 
+	"grange/internal/lib/format"
 	"grange/internal/lib/inverted"
 	"grange/internal/mail/mailbox/fulltext"
+	"grange/internal/mail/message"
+	"grange/internal/mail/message/analysis"
 	"grange/internal/store"
 )
 
@@ -62,6 +65,9 @@ func (m *Mailbox) indexStep(ctx context.Context, progress *IndexProgress) (more 
 	room := h.s.o.Store.Room(ctx, h.bucket)
 	hasRoom := room == 0 || progress.Bytes < room/3
 	gap, merged := s.firstGap(), s.nextMerge()
+	if gap < 0 && hasRoom && merged == nil {
+		gap = s.dropOutdated()
+	}
 	switch {
 	case gap >= 0 && hasRoom && (len(segments) < maxUnmerged || merged == nil):
 		err = s.build(ctx, gap)
@@ -126,12 +132,27 @@ func (s *segmentMaker) firstGap() int {
 	return -1
 }
 
+// dropOutdated drops the newest segment that lacks the text of attachments, and returns the position of its gap; -1 if
+// there is none. The others serve searches until their turn.
+func (s *segmentMaker) dropOutdated() int {
+	for i, record := range slices.Backward(s.manifest.Segments) {
+		if !record.HasAttachments && s.indexesAttachments() {
+			s.manifest.drop(func(other *segmentRecord) bool { return other.Chunks.ID == record.Chunks.ID })
+			return i
+		}
+	}
+	return -1
+}
+
+func (h *handle) indexesAttachments() bool { return h.s.o.People.HasFormat(format.Six) }
+
 // nextMerge returns the neighbouring segments to rewrite as one; nil if there are none.
 func (s *segmentMaker) nextMerge() (best []segmentRecord) {
 	segments := s.manifest.Segments
 	sizes := make([]inverted.Size, len(segments))
 	for i, record := range segments {
-		sizes[i] = inverted.Size{Bytes: record.Bytes, IDs: record.Messages, AfterGap: len(s.gapBefore(i)) > 0}
+		isApart := len(s.gapBefore(i)) > 0 || i > 0 && segments[i-1].HasAttachments != record.HasAttachments
+		sizes[i] = inverted.Size{Bytes: record.Bytes, IDs: record.Messages, AfterGap: isApart}
 	}
 	if from, to := inverted.ChooseMerge(sizes, inverted.MaxBytes); from < to {
 		best = segments[from:to]
@@ -195,6 +216,12 @@ func (s *segmentMaker) build(ctx context.Context, position int) error {
 		return err
 	}
 	builder := fulltext.NewBuilder(int(s.s.o.IndexBytes))
+	if s.indexesAttachments() {
+		s.segment.HasAttachments = true
+		builder.WalkAttachments = func(root *message.Part, yield func(analysis.Passage) bool) error {
+			return analysis.WalkAttachments(ctx, root, yield)
+		}
+	}
 	count, err := s.readMessages(ctx, builder, gap)
 	if err != nil {
 		return err
@@ -250,6 +277,7 @@ func (s *segmentMaker) readMessages(ctx context.Context, builder *fulltext.Build
 // merge rewrites neighbouring segments as one, without the messages that are forgotten.
 func (s *segmentMaker) merge(ctx context.Context, records []segmentRecord) error {
 	s.segment.First, s.segment.Last = records[0].First, records[len(records)-1].Last
+	s.segment.HasAttachments = records[0].HasAttachments
 	var keep inverted.Set
 	for _, e := range s.segment.within(s.messages) {
 		keep.Add(uint32(e.Message))

@@ -59,6 +59,8 @@ type segmentRecord struct {
 	Bytes    int64         `json:"bytes"`
 	Version  int           `json:"version"` // fulltext.Version
 	Key      []byte        `json:"key"`     // the wrapped data key
+	// HasAttachments says that it has the text of attached documents. It needs format.Six.
+	HasAttachments bool `json:"has_attachments,omitempty"`
 	// LockedWith, unless 0, says that some messages were locked to a login with so many private keys.
 	LockedWith int `json:"locked_with,omitempty"`
 	// StaleSince is when one of its messages was first found to be forgotten, in Unix seconds.

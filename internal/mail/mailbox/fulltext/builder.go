@@ -15,6 +15,9 @@ import (
 
 // Builder collects the words of messages in memory, and writes them as one segment. Ids are above 0, and ascending.
 type Builder struct {
+	// WalkAttachments is analysis.WalkAttachments; nil: the text of attached documents is left out.
+	WalkAttachments func(*message.Part, func(analysis.Passage) bool) error
+
 	maxBytes, messages int
 
 	postings inverted.Builder
@@ -70,6 +73,12 @@ func (b *Builder) Add(id uint32, content message.Content) error {
 		b.addPassage(p)
 		return b.postings.Bytes() <= b.maxBytes
 	})
+	if err == nil && b.WalkAttachments != nil && b.postings.Bytes() <= b.maxBytes {
+		err = b.WalkAttachments(root, func(p analysis.Passage) bool {
+			b.addPassage(p)
+			return b.postings.Bytes() <= b.maxBytes
+		})
+	}
 	b.addPairs()
 	if irregular {
 		b.addKey([]byte(irregularKey))

@@ -7,6 +7,8 @@
 package fulltext
 
 import (
+	"cmp"
+
 	"grange/internal/lib/inverted"
 	"grange/internal/lib/words"
 	"grange/internal/mail/message/analysis"
@@ -30,6 +32,11 @@ const (
 // substringField has the runs of ASCII letters and digits in a folded body that are not among its words, such as
 // "acmetm" for "Acme™".
 const substringField analysis.Fields = 0x80
+
+// fieldOf reads the last byte of a word's key, which has the low bits of a field.
+func fieldOf(key []byte) analysis.Fields {
+	return cmp.Or(analysis.Fields(key[len(key)-1]), analysis.AttachmentText)
+}
 
 // minRunBytes is the shortest run of letters that a substring search looks up.
 const minRunBytes = 3

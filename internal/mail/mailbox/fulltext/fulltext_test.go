@@ -45,7 +45,8 @@ func firstKeys(directory []byte) (keys [][]byte) {
 // build indexes texts as the messages from an id on.
 func build(t testing.TB, maxBytes int, first uint32, texts ...string) (memoryChunks, *Segment) {
 	t.Helper()
-	b, chunks, ids := NewBuilder(maxBytes), memoryChunks{}, inverted.Range{First: first, Last: first + uint32(len(texts)) - 1}
+	b, chunks := NewBuilder(maxBytes), memoryChunks{}
+	ids := inverted.Range{First: first, Last: first + uint32(len(texts)) - 1}
 	for i, text := range texts {
 		if err := b.Add(first+uint32(i), strings.NewReader("\r\n"+text)); err != nil {
 			t.Fatal(err)
@@ -157,7 +158,8 @@ func TestMergeKeepsEveryWordOfWhatIsKept(t *testing.T) {
 	_, second := build(t, 8<<20, 3, "other", manyWords(words))
 	chunks := memoryChunks{}
 	w := inverted.NewWriter(inverted.Range{First: 1, Last: 4}, ChunkBytes, chunks.store)
-	if err := inverted.Merge(w, []*inverted.Segment{first.Segment, second.Segment}, inverted.Set{1<<1 | 1<<3 | 1<<4}); err != nil {
+	sources := []*inverted.Segment{first.Segment, second.Segment}
+	if err := inverted.Merge(w, sources, inverted.Set{1<<1 | 1<<3 | 1<<4}); err != nil {
 		t.Fatal(err)
 	}
 	merged, err := open(inverted.Range{First: 1, Last: 4}, chunks.load)

@@ -47,7 +47,7 @@ func (s *Segment) withWord(t analysis.Term, i int) (inverted.Set, error) {
 	if isWhole {
 		prefix = append(prefix, 0)
 	}
-	found, err := s.Find(prefix, func(key []byte) bool { return analysis.Fields(key[len(key)-1])&t.Fields != 0 })
+	found, err := s.Find(prefix, func(key []byte) bool { return fieldOf(key)&t.Fields != 0 })
 	if err != nil || i == 0 || !isWhole || len(found) == 0 {
 		return found, err
 	}
@@ -97,7 +97,7 @@ func BodyContains(folded string) Condition {
 		c := s.Scan(nil, []byte(firstWordKey))
 		for c.Next() {
 			key := c.Key()
-			if analysis.Fields(key[len(key)-1])&(analysis.Body|substringField) == 0 {
+			if fieldOf(key)&(analysis.Body|substringField) == 0 {
 				continue
 			}
 			word := key[:max(0, len(key)-2)]

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -48,12 +49,13 @@ func Excerpts(
 	}
 	defer reader.Close()
 	all := make([]Excerpt, len(entries))
+	var budget attachmentBudget
 	workers, ctx := errgroup.WithContext(ctx)
 	for first := range min(excerptWorkers, len(entries)) {
 		workers.Go(func() (err error) {
 			defer panics.Recover("search snippets", &err)
 			for i := first; i < len(entries); i += excerptWorkers {
-				if all[i], err = readExcerpt(ctx, reader, entries[i], terms); err != nil {
+				if all[i], err = readExcerpt(ctx, reader, entries[i], terms, &budget); err != nil {
 					return fmt.Errorf("make a snippet of message %d: %w", entries[i].Message, err)
 				}
 			}
@@ -67,7 +69,7 @@ func Excerpts(
 }
 
 func readExcerpt(
-	ctx context.Context, reader *mailbox.Reader, e *mailbox.Entry, terms []analysis.Term,
+	ctx context.Context, reader *mailbox.Reader, e *mailbox.Entry, terms []analysis.Term, budget *attachmentBudget,
 ) (excerpt Excerpt, _ error) {
 	content, err := reader.Open(ctx, e)
 	if errors.Is(err, mailbox.ErrNoMessage) {
@@ -89,5 +91,16 @@ func readExcerpt(
 		len(message.Split(root).Attachments) == 0 {
 		excerpt.Header = root.Header
 	}
-	return excerpt, nil
+	inAttachments := func(t analysis.Term) bool { return t.Fields&analysis.AttachmentText != 0 }
+	if excerpt.Subject != nil || excerpt.Body != nil || !slices.ContainsFunc(terms, inAttachments) {
+		return excerpt, nil
+	}
+	err = budget.spend(ctx, func(ctx context.Context) error {
+		whole, err := message.Parse(content)
+		if err == nil {
+			excerpt.Body, err = analysis.AttachmentSnippet(ctx, whole, terms)
+		}
+		return err
+	})
+	return excerpt, err
 }

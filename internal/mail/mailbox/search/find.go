@@ -17,10 +17,11 @@ const maxIndexScans = 4
 
 // Search tests entries that views of a mailbox have shown. It is for one goroutine, and must be closed.
 type Search struct {
-	mailbox *mailbox.Mailbox
-	holds   Criterion
-	reader  *mailbox.Reader // nil until something has to be read
-	index   *mailbox.TextIndex
+	mailbox     *mailbox.Mailbox
+	holds       Criterion
+	reader      *mailbox.Reader // nil until something has to be read
+	index       *mailbox.TextIndex
+	attachments attachmentBudget
 
 	// wantsIndexScan is set by a substring criterion. Filter then grants indexScans if that is quicker than reading.
 	wantsIndexScan, hasDecidedScans bool

@@ -2,6 +2,7 @@ package search
 
 import (
 	"cmp"
+	"context"
 
 	"grange/internal/mail/mailbox"
 	"grange/internal/mail/mailbox/fulltext"
@@ -50,6 +51,11 @@ func hasTerm(t analysis.Term) Criterion {
 			analysis.WalkHeader(header, matcher.Add)
 		} else {
 			err := analysis.Walk(c.root, func(p analysis.Passage) bool { return matcher.Add(p) && c.ctx.Err() == nil })
+			if err == nil && !matcher.Found(0) && t.Fields&analysis.AttachmentText != 0 {
+				err = c.search.attachments.spend(c.ctx, func(ctx context.Context) error {
+					return analysis.WalkAttachments(ctx, c.root, matcher.Add)
+				})
+			}
 			c.err = cmp.Or(c.err, err)
 		}
 		return verdictOf(matcher.Found(0))

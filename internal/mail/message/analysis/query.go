@@ -109,7 +109,7 @@ func (p *queryParser) skipSpace() bool {
 
 var fieldOperators = map[string]Fields{
 	"from": From, "de": From, "to": Recipients, "a": Recipients, "cc": Cc, "bcc": Bcc, "subject": Subject,
-	"objet": Subject, "body": Body | FileName, "filename": FileName,
+	"objet": Subject, "body": ContentFields, "filename": FileName,
 }
 
 var otherOperators = []string{"has", "is", "before", "avant", "after", "apres"}

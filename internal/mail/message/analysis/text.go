@@ -12,7 +12,7 @@ import (
 )
 
 // Fields is a set of the places in a message where text can be.
-type Fields uint8
+type Fields uint16
 
 // The places. Their values are part of stored indexes.
 const (
@@ -23,10 +23,13 @@ const (
 	To
 	Cc
 	Bcc
+	_              // package fulltext has a field of its own
+	AttachmentText // the text of attached documents: see WalkAttachments
 
-	Recipients   = To | Cc | Bcc
-	HeaderFields = Subject | From | Recipients
-	AllFields    = Body | FileName | HeaderFields
+	Recipients    = To | Cc | Bcc
+	HeaderFields  = Subject | From | Recipients
+	ContentFields = Body | FileName | AttachmentText
+	AllFields     = ContentFields | HeaderFields
 )
 
 // Passage is a piece of the text of a message. It never ends inside a word of ordinary length.
