@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"grange/internal/files/filestest"
 )
 
 func blankJPEG(width, height int) string {
@@ -128,6 +130,10 @@ func TestTimelineGoesByDateOfTakingAndElseByTheFilesDate(t *testing.T) {
 		if got := outline(bob, page); got != want {
 			t.Errorf("%s: got %q, want %q", page, got, want)
 		}
+	}
+	filestest.Index(t, w.options.Files)
+	if got := outline(bob, "/photos"); got != "July 2021, z.heic, March 2019, no date.jpg" {
+		t.Errorf("from the index: got %q", got)
 	}
 	if got := outline(w.browser().logIn("ada"), "/photos?folder=bobs"); got != "" {
 		t.Errorf("ada sees %q", got)

@@ -22,6 +22,8 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"grange/internal/cluster/catalog"
+	"grange/internal/cluster/index/object"
+	"grange/internal/files/searchindex"
 	"grange/internal/identity/password"
 	"grange/internal/identity/people"
 	"grange/internal/lib/admission"
@@ -82,6 +84,8 @@ type Files struct {
 	drafts        *admission.Allotment // KiB of the spool
 	paths         *lru.Cache[pathKey, string]
 	movesReleased chan struct{} // wakes RunMoves
+	indexes       *searchindex.Indexes
+	members       *lru.Cache[memberKey, []object.NodeID]
 }
 
 // New puts Files together. It starts nothing.
@@ -96,6 +100,8 @@ func New(o Options) *Files {
 		paths:         newPathCache(),
 		listings:      newListingCache(),
 		movesReleased: make(chan struct{}, 1),
+		indexes:       searchindex.New(o.Store, o.Catalog),
+		members:       newMemberCache(),
 	}
 	return f
 }

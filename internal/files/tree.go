@@ -12,7 +12,7 @@ import (
 	"grange/internal/cluster/index/object"
 	"grange/internal/identity/people"
 	"grange/internal/lib/id"
-	"grange/internal/lib/phrase"
+	"grange/internal/lib/words"
 	"grange/internal/store"
 	"grange/internal/store/access"
 	"grange/internal/store/access/policy"
@@ -66,8 +66,10 @@ type Entry struct {
 	Version  id.Version
 	// Deletion is the seq that Undelete takes for an entry of the trash; 0: the bucket has no ids.
 	Deletion uint64
-	etag     string
-	undated  bool // Modified is when the file was stored: see ReadOwnDates
+	// Snippet is where a search has found its words in the file's text; nil: they are in its path.
+	Snippet *words.Snippet
+	etag    string
+	undated bool // Modified is when the file was stored: see ReadOwnDates
 }
 
 // IsFolder tells whether a path is that of a folder.
@@ -190,32 +192,6 @@ func (t *Tree) walk(ctx context.Context, path string, visit func([]Entry) error)
 			return err
 		}
 	}
-}
-
-// Search finds what is below a folder and has all the words in its path, whatever their case and accents. A page may be
-// empty though more follow.
-func (t *Tree) Search(ctx context.Context, folder, text, after string) (Page, error) {
-	words, found := strings.Fields(phrase.FoldForSearch(text)), Page{Next: after}
-	for range scanMax / listMax {
-		page, err := t.list(ctx, store.ListOptions{Prefix: folder, After: found.Next, Max: listMax, Meta: true})
-		if err != nil {
-			return Page{}, err
-		}
-		for _, e := range page.Entries {
-			path := phrase.FoldForSearch(e.Path[len(folder):])
-			if slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(path, w) }) {
-				continue
-			}
-			if found.Entries = append(found.Entries, e); len(found.Entries) == pageMax {
-				found.Next = e.Path
-				return found, nil
-			}
-		}
-		if found.Next = page.Next; page.Next == "" {
-			break
-		}
-	}
-	return found, nil
 }
 
 // File opens a file, or one version of it (nil: the present one). The caller closes it.

@@ -81,6 +81,7 @@ func (n *node) tasks() ([]worker.Spec, error) {
 			Step: n.forAllNodes(n.tidyThings), Interval: forgetEvery, Tranquility: 2,
 		},
 		n.purgeTask(),
+		n.fileIndexTask(),
 		n.mailboxTask(),
 		n.invitationTask(),
 		n.calendarTask(),
@@ -219,5 +220,6 @@ func (n *node) compact(ctx context.Context) (worker.Progress, error) {
 
 // tidyThings ends what members have deleted or shared for a time.
 func (n *node) tidyThings(ctx context.Context) error {
-	return errors.Join(n.sites.Tidy(ctx, n.clocks.Now()), n.files.Tidy(ctx), n.thumbnails.Sweep(ctx))
+	return errors.Join(n.sites.Tidy(ctx, n.clocks.Now()), n.files.Tidy(ctx), n.thumbnails.Sweep(ctx),
+		n.files.SearchIndexes().DeleteOrphans(ctx))
 }

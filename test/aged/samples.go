@@ -30,7 +30,7 @@ type kindSample struct {
 var samples = slices.Concat(peopleSamples, fileSamples, mailSamples, calendarSamples, affairsSamples, clusterSamples)
 
 // newKinds are those that the earlier release cannot store.
-var newKinds = []string{"mount-name", "file-star", "file-move"}
+var newKinds = []string{"mount-name", "file-star", "file-move", "file-index"}
 
 // isolatedKinds have samples that make nodes use ACME or DNS, or send mail or push messages.
 var isolatedKinds = []string{

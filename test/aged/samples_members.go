@@ -3,6 +3,7 @@
 package aged
 
 import (
+	"errors"
 	"fmt"
 	"image"
 	"image/png"
@@ -161,6 +162,7 @@ var fileSamples = []kindSample{
 			dav(http.MethodPut, "/remote.php/dav/uploads/keeper/sample/1", "x")),
 		dav("PROPFIND", "/remote.php/dav/uploads/keeper/sample", ""), "sample/1",
 	},
+	{"file-index", dav(http.MethodPut, syncRoot+"indexed.txt", "bergamot"), searchText, "<mark>bergamot"},
 	{"thumbnail", putPicture, dav(http.MethodGet, "/index.php/core/preview.png?file=picture.png&x=64&y=64", ""), ""},
 	{
 		"k2v-item", signed("k2v", http.MethodPut, "/papers/items?sort_key=a", "sample"),
@@ -176,6 +178,18 @@ var fileSamples = []kindSample{
 
 func renameMount(a *Association) string {
 	return a.keeper.Post(a.Find(`/files/before-\w+`, a.keeper.Get("/files"))+"/settings?do=rename", "name", "After").Body
+}
+
+// searchText waits for the worker, which builds the index anew after a restore.
+func searchText(a *Association) (results string) {
+	a.Await("the search index", func() error {
+		results = a.keeper.Get("/search?search=bergamot")
+		if !strings.Contains(results, "<mark>") {
+			return errors.New("the text is not found")
+		}
+		return nil
+	})
+	return results
 }
 
 func putPicture(a *Association) string {

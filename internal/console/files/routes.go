@@ -13,6 +13,7 @@ const hasAccount = access.ListAllMyBuckets
 var routes = shell.OwnData([]*route{
 	shell.Page("/files", hasAccount, showStart),
 	shell.Form("/files", "", access.CreateBucket, createTopFolder),
+	shell.Page("/search", hasAccount, showSearch),
 	shell.Page("/files/{bucket}", hasAccount, owned(showPath)),
 	shell.Form("/files/{bucket}", "folder", hasAccount, owned(makeFolder)),
 	shell.Form("/files/{bucket}", "delete", hasAccount, owned(deleteChosen)).WithFormLimit(maxSelectionBytes),

@@ -12,6 +12,7 @@ import (
 	"grange/internal/console/shell"
 	"grange/internal/console/shell/spaces"
 	"grange/internal/files"
+	"grange/internal/files/searchindex"
 	"grange/internal/files/thumbnail"
 	"grange/internal/store/access"
 )
@@ -20,10 +21,6 @@ import (
 var templates embed.FS
 
 const (
-	// maxObjects is how many objects of one top-level folder the timeline looks through.
-	maxObjects = 200_000
-	// dateReadingTime is how long one request reads the dates of new pictures. The page's script asks for the rest.
-	dateReadingTime = 1500 * time.Millisecond
 	// pageMemory is what a request holds besides, in bytes: a batch of the listing, and its page.
 	pageMemory = 1 << 20
 	// monthLayout is the form of the parameter "month".
@@ -56,7 +53,7 @@ type timelinePage struct {
 	Newest, Older string
 	// Pending counts the pictures whose date of taking is not read yet, and which stand at their file's date.
 	Pending int
-	// Incomplete says that a folder has more than maxObjects.
+	// Incomplete says that a folder has too many files to look through.
 	Incomplete bool
 }
 
@@ -87,17 +84,19 @@ func showTimeline(c *shell.Request, opener spaces.Opener) error {
 		page.Folders = append(page.Folders, folder)
 		if page.Folder == "" || page.Folder == folder.ID {
 			shown = append(shown, folder)
-			opener.Files.Prefetch(c.Ctx, folder.Bucket.Name)
 		}
 	}
+	opener.Files.PrefetchIndexes(c.Ctx, shown)
 	line := newTimeline(startOf(c))
-	deadline := time.Now().Add(dateReadingTime)
+	pictures := newCollector(c, line)
 	for _, folder := range shown {
-		err := opener.With(c, folder.ID, func(at *spaces.Location) error { return page.collect(c, at, line, deadline) })
+		err := opener.With(c, folder.ID, pictures.collect)
 		if err != nil && !errors.Is(err, files.ErrNotFound) && !errors.Is(err, files.ErrDenied) {
 			return err
 		}
 	}
+	page.Pending = pictures.pending
+	page.Incomplete = pictures.incomplete
 	if c.WantsJSON() {
 		return c.SendJSON(map[string]int{"pending": page.Pending}, nil)
 	}
@@ -113,38 +112,6 @@ func startOf(c *shell.Request) *position {
 		return &position{taken: month.AddDate(0, 1, 0).Unix() - 1}
 	}
 	return parsePosition(c.Param("after"))
-}
-
-// collect adds the pictures of one top-level folder to the timeline.
-func (p *timelinePage) collect(c *shell.Request, at *spaces.Location, line *timeline, deadline time.Time) error {
-	zone := c.TimeZone()
-	complete, err := at.Tree.WalkFiles(c.Ctx, maxObjects, isShown, func(entries []files.Entry) error {
-		dated := make([]thumbnail.DatedFile, len(entries))
-		for i, e := range entries {
-			dated[i] = thumbnail.DatedFile{Path: e.Path, ETag: e.ETag(), Size: e.Size}
-		}
-		pending, err := c.Thumbnails.ReadDates(c.Ctx, at.Tree, at.Tree.Bucket.ID, dated, deadline)
-		if err != nil {
-			return fmt.Errorf("read dates of taking: %w", err)
-		}
-		p.Pending += pending
-		for i, e := range entries {
-			taken := dated[i].Taken.Unix()
-			if dated[i].Taken.IsZero() {
-				_, offset := e.Modified.In(zone).Zone()
-				taken = e.Modified.Unix() + int64(offset)
-			}
-			line.add(photo{position{taken, e.ETag()}, at, e.Path})
-		}
-		return nil
-	})
-	p.Incomplete = p.Incomplete || err == nil && !complete
-	return err
-}
-
-// isShown leaves out what is in hidden files and folders: the caches of phones, and the "._" files of macOS.
-func isShown(path string) bool {
-	return thumbnail.IsPhotograph(path) && !strings.HasPrefix(path, ".") && !strings.Contains(path, "/.")
 }
 
 // fill turns the timeline into the sections and links of the page.
@@ -163,7 +130,7 @@ func (p *timelinePage) fill(c *shell.Request, line *timeline) error {
 	}
 	for _, month := range line.allMonths() {
 		p.Choices = append(p.Choices, monthChoice{
-			Value: month.start().Format(monthLayout), Title: monthTitle(c.Language, month),
+			Value: month.Start().Format(monthLayout), Title: monthTitle(c.Language, month),
 			Selected: len(photos) > 0 && month == photos[0].month(),
 		})
 	}
@@ -178,8 +145,8 @@ func (p *timelinePage) fill(c *shell.Request, line *timeline) error {
 	return nil
 }
 
-func monthTitle(l *shell.Language, month calendarMonth) string {
-	start := month.start()
+func monthTitle(l *shell.Language, month searchindex.Month) string {
+	start := month.Start()
 	name := []rune(strings.Fields(l.Say("months"))[start.Month()-1])
 	return l.Say("photos.month", strings.ToUpper(string(name[:1]))+string(name[1:]), start.Format("2006"))
 }

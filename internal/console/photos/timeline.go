@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"grange/internal/console/shell/spaces"
+	"grange/internal/files/searchindex"
 )
 
 // pageSize is how many pictures a page has.
@@ -38,17 +38,7 @@ func parsePosition(text string) *position {
 	return &position{taken, etag}
 }
 
-// calendarMonth counts months since January of the year 0.
-type calendarMonth int
-
-func (p position) month() calendarMonth {
-	year, month, _ := time.Unix(p.taken, 0).UTC().Date()
-	return calendarMonth(year*12 + int(month) - 1)
-}
-
-func (m calendarMonth) start() time.Time {
-	return time.Date(0, time.Month(m+1), 1, 0, 0, 0, 0, time.UTC)
-}
+func (p position) month() searchindex.Month { return searchindex.MonthOf(p.taken) }
 
 type photo struct {
 	position
@@ -60,24 +50,37 @@ type photo struct {
 type timeline struct {
 	after    *position // nil: the page begins with the newest
 	photos   []photo
-	months   map[calendarMonth]struct{}
+	months   map[searchindex.Month]struct{}
 	hasNewer bool
 }
 
 func newTimeline(after *position) *timeline {
-	return &timeline{after: after, months: map[calendarMonth]struct{}{}}
+	return &timeline{after: after, months: map[searchindex.Month]struct{}{}}
 }
 
-func (t *timeline) add(p photo) {
-	t.months[p.month()] = struct{}{}
+func (t *timeline) addMonth(m searchindex.Month) { t.months[m] = struct{}{} }
+
+// add reports whether the picture is behind the start of the page.
+func (t *timeline) add(p photo) bool {
+	t.addMonth(p.month())
 	if t.after != nil && p.compare(*t.after) <= 0 {
 		t.hasNewer = true
-		return
+		return false
 	}
 	t.photos = append(t.photos, p)
 	if len(t.photos) == 4*pageSize {
 		t.trim()
 	}
+	return true
+}
+
+// last returns the position behind which no picture matters any more; nil: the page is not full yet.
+func (t *timeline) last() *position {
+	t.trim()
+	if len(t.photos) <= pageSize {
+		return nil
+	}
+	return &t.photos[pageSize].position
 }
 
 // trim keeps a page, and one picture more. Of copies it keeps the same one each time, so that its URL repeats.
@@ -99,7 +102,7 @@ func (t *timeline) page() (photos []photo, more bool) {
 }
 
 // allMonths returns the months of all pictures, on the page or not, the newest first.
-func (t *timeline) allMonths() []calendarMonth {
+func (t *timeline) allMonths() []searchindex.Month {
 	months := slices.Sorted(maps.Keys(t.months))
 	slices.Reverse(months)
 	return months

@@ -24,7 +24,7 @@ func TestPagesShowEachPictureOnceAndInOrder(t *testing.T) {
 		for _, p := range withCopies {
 			line.add(photo{position: p, at: &spaces.Location{}})
 		}
-		if months := line.allMonths(); len(months) != 11 || months[0].start().Format(monthLayout) != "1970-07" {
+		if months := line.allMonths(); len(months) != 11 || months[0].Start().Format(monthLayout) != "1970-07" {
 			t.Fatalf("months: %v", months)
 		}
 		var photos []photo

@@ -59,11 +59,23 @@ func (a *phoneApp) finds(want, scope, where, rest string) {
 }
 
 func TestSearchFillsTheMediaTabAndFindsNames(t *testing.T) {
+	for _, indexing := range []string{"never", "before", "afterwards"} {
+		t.Run(indexing, func(t *testing.T) { testSearch(t, indexing) })
+	}
+}
+
+func testSearch(t *testing.T, indexing string) {
 	a := newLoggedInApp(t)
+	if indexing == "before" {
+		filestest.Index(t, a.Files)
+	}
 	a.put("Camera/a.HEIC", "x", "X-OC-Mtime: 1000")
 	film := a.put("choir/Ch%C5%93ur/b.mp4", "x", "X-OC-Mtime: 3000")
 	a.put("c.jpg", "x", "X-OC-Mtime: 2000")
 	a.put("notes.txt", "x", "X-OC-Mtime: 2500")
+	if indexing == "afterwards" {
+		filestest.Index(t, a.Files)
+	}
 	media := "<d:or>" + term("like", "d:getcontenttype", "image/%") +
 		term("like", "d:getcontenttype", "video/%") + "</d:or>"
 	const newest = "<d:orderby><d:order><d:prop><d:getlastmodified/></d:prop><d:descending/></d:order></d:orderby>"
@@ -71,6 +83,9 @@ func TestSearchFillsTheMediaTabAndFindsNames(t *testing.T) {
 	a.finds("c.jpg", "/files/ada", "<d:and>"+term("lt", "d:getlastmodified", "3000")+media+"</d:and>",
 		newest+"<d:limit><d:nresults>1</d:nresults></d:limit>")
 	a.finds("Camera/a.HEIC", "/files/ada/Camera", media, "")
+	a.finds("notes.txt c.jpg", "/files/ada", "<d:and>"+term("gte", "d:getlastmodified", "2000")+
+		term("lte", "d:getlastmodified", "2500")+"</d:and>", newest)
+	a.finds("notes.txt", "/files/ada", term("like", "d:displayname", "n%ES.t%"), "")
 	a.finds("choir/Ch%C5%93ur/", "/files/ada", term("like", "d:displayname", "%choeur%"), "<d:orderby/>")
 	a.finds("choir/Ch%C5%93ur/b.mp4", "/files/ada", term("eq", "oc:fileid", film), "")
 	a.finds("", "/files/ada/Camera", term("eq", "oc:fileid", film), "")

@@ -121,11 +121,16 @@ func (s *Service) readDate(ctx context.Context, tree Tree, file *DatedFile) (sec
 	if o.ETag != file.ETag {
 		return 0, false, errors.New("the file was replaced")
 	}
+	seconds, err = s.readTaken(ctx, o)
+	return seconds, mayStore(o), err
+}
+
+func (s *Service) readTaken(ctx context.Context, o *store.Object) (seconds int64, _ error) {
 	content := &windowReader{size: o.Size, open: func(offset, length int64) (io.ReadCloser, error) {
 		return o.Open(ctx, offset, length)
 	}}
 	if err := content.load(0); err != nil {
-		return 0, false, err
+		return 0, err
 	}
 	format := formatOf(content.window)
 	if format != nil && format.metadataBytes() > 0 {
@@ -133,22 +138,22 @@ func (s *Service) readDate(ctx context.Context, tree Tree, file *DatedFile) (sec
 		// Crafted files of these formats keep the parser busy, so it takes turns as a decoder does.
 		leave, err := s.queue.enter(ctx, "dates "+partitionKey(o.Bucket), Small)
 		if err != nil {
-			return 0, false, err
+			return 0, err
 		}
 		defer leave()
 		if err := s.memory.Acquire(ctx, format.metadataBytes()); err != nil {
-			return 0, false, err
+			return 0, err
 		}
 		defer s.memory.Release(format.metadataBytes())
 	}
 	taken := format.readMetadata(io.NewSectionReader(content, 0, o.Size)).taken
 	if content.failure != nil { // so that "no date" is not remembered
-		return 0, false, content.failure
+		return 0, content.failure
 	}
 	if !taken.IsZero() {
 		seconds = taken.Unix()
 	}
-	return seconds, mayStore(o), nil
+	return seconds, nil
 }
 
 // dateIndexOf returns the known dates of a bucket. They follow from the contents, so a cached one is never wrong.

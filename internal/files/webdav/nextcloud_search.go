@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io/fs"
 	"net/http"
 	"slices"
 	"strings"
@@ -17,7 +18,7 @@ import (
 const (
 	// maxSearchResults is how far into its results a search can reach.
 	maxSearchResults = 2000
-	// maxSearchedObjects is how many objects a search looks at.
+	// maxSearchedObjects is how many objects a search lists where no index helps.
 	maxSearchedObjects = 200_000
 	// candidateBytes is the memory of a result.
 	candidateBytes = 1024
@@ -48,14 +49,16 @@ func (c *call) search(ctx context.Context) error {
 		return err
 	}
 	var found []candidate
-	err = c.eachCandidate(ctx, basic.Child(dav.NS, "from").Child(dav.NS, "scope"), query, func(one candidate) {
-		if query.matches(one.info) {
-			found = append(found, one)
+	err = c.eachCandidate(ctx, basic, query, keep, func(one candidate) bool {
+		if !query.matches(one.info) {
+			return false
 		}
+		found = append(found, one)
 		if len(found) > 2*keep {
 			slices.SortFunc(found, query.compare)
 			found = found[:keep]
 		}
+		return true
 	})
 	if err != nil {
 		return err
@@ -96,8 +99,12 @@ func (c *call) sendCandidates(ctx context.Context, plain *listing, all []candida
 	return l.Close()
 }
 
-// eachCandidate visits what is below the scope and may match. The apps give the scope relative to the request's path.
-func (c *call) eachCandidate(ctx context.Context, scope *dav.Element, q *searchQuery, visit func(candidate)) error {
+// eachCandidate visits what is below the scope and may be among the first keep results. visit reports a match. The apps
+// give the scope relative to the request's path.
+func (c *call) eachCandidate(
+	ctx context.Context, basic *dav.Element, q *searchQuery, keep int, visit func(candidate) bool,
+) error {
+	scope := basic.Child(dav.NS, "from").Child(dav.NS, "scope")
 	href := strings.TrimSuffix(c.URL.Path, "/") + "/" + strings.TrimPrefix(scope.Child(dav.NS, "href").Value(), "/")
 	base, below, err := c.cutOwnPrefix(ctx, href, nextcloudFilesPrefix)
 	if err != nil {
@@ -131,8 +138,17 @@ func (c *call) eachCandidate(ctx context.Context, scope *dav.Element, q *searchQ
 		}
 		return unlessNotFound(err)
 	}
-	left := maxSearchedObjects
+	plan, left := planSearch(basic), maxSearchedObjects
 	for _, m := range mounts {
+		isIndexed, err := plan.each(ctx, m, keep, func(i *files.Info) bool {
+			return fs.ValidPath(strings.TrimSuffix(i.Path, "/")) && visit(candidate{m, i})
+		})
+		if err != nil {
+			return err
+		}
+		if isIndexed {
+			continue
+		}
 		seen, err := m.tree.WalkInfos(ctx, m.path, left, func(i *files.Info) error { return offer(m.tree, i) })
 		if left -= seen; err != nil || left <= 0 {
 			return cmp.Or[error](err, errSearchScope)

@@ -31,6 +31,9 @@ func FuzzSearchQuery(f *testing.F) {
 			return
 		}
 		if q, err := parseSearch(basic); err == nil {
+			if p := planSearch(basic); p.name != nil && len(p.name) == 0 {
+				t.Error("the index is asked for no name")
+			}
 			one := candidate{&resource{}, &files.Info{Path: "a"}}
 			if q.matches(one.info); q.compare(one, one) != 0 {
 				t.Error("a file differs from itself")
