@@ -37,7 +37,7 @@ type uploadTarget struct {
 // be nil. The trash's lifecycle rule ends uploads that are left.
 func beginTarget(ctx context.Context, t *Tree, path string) (map[string]string, error) {
 	if t == nil || !t.top.hasIDs || !store.HasTrashRule(t.Bucket) || IsFolder(path) || t.mayWrite(path) != nil {
-		return nil, nil
+		return nil, nil //nolint:nilerr // the final MOVE is refused with the cause
 	}
 	made, err := t.store.CreateUpload(ctx, t.Bucket, store.UploadOptions{
 		Key: t.Key(path), Meta: t.meta(Source{Path: path}), Initiator: t.Bucket.Account, Encryption: t.encryption(),

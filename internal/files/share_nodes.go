@@ -215,7 +215,7 @@ func (f *Files) locateLink(ctx context.Context, l *Link) ([]*Link, error) {
 	}
 	b, err := v.Bucket(l.Bucket)
 	if errors.Is(err, catalog.ErrNotFound) || store.CheckNoRestore(v) != nil {
-		return []*Link{l}, nil // Visit names the cause
+		return []*Link{l}, nil //nolint:nilerr // Visit names the cause
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the bucket of a link: %w", err)

@@ -30,7 +30,7 @@ func (t *Tree) MatchOrCompose(ctx context.Context, path string) (string, error) 
 
 func (t *Tree) matchSpelling(ctx context.Context, path string, spellNew func(string) string) (matched string, _ error) {
 	if hasOneSpelling(path) || t.May(access.ListBucket, path) != nil { // which bounds its length, too
-		return path, nil //nolint:nilerr // the operation itself decides
+		return path, nil // the operation itself decides
 	}
 	if found, err := t.Stat(ctx, path); found != nil || err != nil {
 		return path, err

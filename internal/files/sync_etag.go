@@ -103,11 +103,13 @@ func (x *SyncIndex) sharedFile(ctx context.Context) (*Info, error) {
 	return cmp.Or(file, &Info{}), err
 }
 
+func (x *SyncIndex) mayList(folder *Info) bool { return x.tree.May(access.ListBucket, folder.Path) == nil }
+
 // FolderETag changes whenever anything below the folder does, or the rights to it. A folder that may not be listed has
 // an ETag, too, so that an app asks for it and is refused.
 func (x *SyncIndex) FolderETag(ctx context.Context, folder *Info) (string, error) {
 	switch {
-	case x.tree.May(access.ListBucket, folder.Path) != nil:
+	case !x.mayList(folder):
 		return hashOf(x.rights, "denied"), nil
 	case x.tree.Top().File != "":
 		file, err := x.sharedFile(ctx)
@@ -126,7 +128,7 @@ func (x *SyncIndex) FolderETag(ctx context.Context, folder *Info) (string, error
 // whole is known, with its trash: ok is false for its other folders.
 func (x *SyncIndex) FolderSize(ctx context.Context, folder *Info) (size int64, ok bool, _ error) {
 	switch {
-	case x.tree.May(access.ListBucket, folder.Path) != nil:
+	case !x.mayList(folder):
 		return 0, true, nil
 	case x.tree.Top().File != "":
 		file, err := x.sharedFile(ctx)
