@@ -167,7 +167,7 @@ func (s *searchClient) jmap(query string) int {
 // awaitIndex keeps Ada logged in until the node reports that all messages are indexed.
 func (s *searchClient) awaitIndex(count, mailBytes int) {
 	done := regexp.MustCompile(fmt.Sprintf(`search index is up to date.* messages=%d segments=(\d+) bytes=(\d+)`, count))
-	began, cpuBefore, peak := time.Now(), cpuTime(s.t, s.proc), int64(0)
+	began, cpuBefore, peak := time.Now(), s.proc.processorTime(s.t), int64(0)
 	s.browser.visit(http.MethodGet, "http://"+s.console+"/mail/folders", nil)
 	var report []string
 	within(s.t, 30*time.Minute, func() bool {
@@ -178,7 +178,7 @@ func (s *searchClient) awaitIndex(count, mailBytes int) {
 	size := atoi(s.t, report[2])
 	fmt.Printf("Grange's index: %d MiB in %s segments, %.1f %% of the mail (goal 25 %%), built in %v with %v of CPU, "+
 		"peak memory %d MiB\n", size>>20, report[1], 100*float64(size)/float64(mailBytes),
-		time.Since(began).Round(time.Second), (cpuTime(s.t, s.proc) - cpuBefore).Round(time.Second), peak>>20)
+		time.Since(began).Round(time.Second), (s.proc.processorTime(s.t) - cpuBefore).Round(time.Second), peak>>20)
 }
 
 // prepare leaves the node running on keptDir with the corpus indexed, and Ada logged in. It fills keptDir if no earlier
@@ -240,9 +240,9 @@ func TestCompareWithNotmuch(t *testing.T) {
 		"", "webmail", "JMAP", "notmuch")
 	for _, c := range cases[:3] {
 		restart()
-		cpu := cpuTime(t, ours.proc)
+		cpu := ours.proc.processorTime(t)
 		webmail, _ := milliseconds(ours.webmail, c.ours)
-		cpu = cpuTime(t, ours.proc) - cpu
+		cpu = ours.proc.processorTime(t) - cpu
 		restart()
 		ours.logInToJMAP()
 		jmap, _ := milliseconds(ours.jmap, c.ours)
@@ -253,7 +253,7 @@ func TestCompareWithNotmuch(t *testing.T) {
 	for _, c := range cases {
 		var times [3][]float64
 		var rows [3]int
-		ourCPU, theirCPU := cpuTime(t, ours.proc), theirs.cpu
+		ourCPU, theirCPU := ours.proc.processorTime(t), theirs.cpu
 		for range searchRounds {
 			for i, search := range []func(string) int{ours.webmail, ours.jmap, theirs.search} {
 				var took float64
@@ -261,7 +261,7 @@ func TestCompareWithNotmuch(t *testing.T) {
 				times[i] = append(times[i], took)
 			}
 		}
-		ourCPU = (cpuTime(t, ours.proc) - ourCPU) / (2 * searchRounds)
+		ourCPU = (ours.proc.processorTime(t) - ourCPU) / (2 * searchRounds)
 		theirCPU = (theirs.cpu - theirCPU) / searchRounds
 		fmt.Printf("%-38s %8.0f %8.0f %8.0f  CPU %d and %d  rows %v  %s\n", c.name, median(times[0]), median(times[1]),
 			median(times[2]), ourCPU.Milliseconds(), theirCPU.Milliseconds(), rows, c.ours)

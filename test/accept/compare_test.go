@@ -50,9 +50,9 @@ func (c comparison) run(t *testing.T) {
 	operations := 0
 	for range *roundsFlag {
 		syscall.Sync() // nobody pays for the other's writes
-		before := cpuTime(t, c.grange.proc)
+		before := c.grange.proc.processorTime(t)
 		our := c.ours()
-		cpu += cpuTime(t, c.grange.proc) - before
+		cpu += c.grange.proc.processorTime(t) - before
 		operations += our.operations
 
 		resume := suspend(t, c.grange.proc)
@@ -74,14 +74,6 @@ func median(values []float64) float64 { return slices.Sorted(slices.Values(value
 func suspend(t *testing.T, p *process) (resume func()) {
 	must(t, p.cmd.Process.Signal(syscall.SIGSTOP))
 	return func() { must(t, p.cmd.Process.Signal(syscall.SIGCONT)) }
-}
-
-// cpuTime is what a process has used so far, in user and kernel mode.
-func cpuTime(t *testing.T, p *process) time.Duration {
-	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.cmd.Process.Pid))
-	must(t, err)
-	fields := strings.Fields(string(raw))
-	return time.Duration(atoi(t, fields[13])+atoi(t, fields[14])) * 10 * time.Millisecond
 }
 
 func atoi(t *testing.T, text string) int {

@@ -173,9 +173,9 @@ type crowd struct{ *process }
 func (c crowd) signal(s syscall.Signal) { _ = c.cmd.Process.Signal(s) }
 
 // processorTime is what the process has used so far.
-func (c crowd) processorTime(t *testing.T) time.Duration {
+func (p *process) processorTime(t *testing.T) time.Duration {
 	t.Helper()
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", c.cmd.Process.Pid))
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.cmd.Process.Pid))
 	must(t, err)
 	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:])) // from the third on
 	user, errUser := strconv.Atoi(fields[11])
