@@ -44,8 +44,8 @@ const lifecycleDay = time.Second
 type deployment struct {
 	name  string
 	count int
-	// hasTrees has each bucket converted into a member's folder with file ids before a behaviour uses it.
-	hasTrees bool
+	// prepareBucket, if set, runs before a behaviour uses its new bucket.
+	prepareBucket func(*world)
 
 	once  sync.Once
 	err   error
@@ -57,7 +57,8 @@ type deployment struct {
 type credential struct{ id, secret string }
 
 var deployments = []*deployment{
-	{name: "one node", count: 1}, {name: "three nodes", count: 3}, {name: "trees", count: 1, hasTrees: true},
+	{name: "one node", count: 1}, {name: "three nodes", count: 3},
+	{name: "trees", count: 1, prepareBucket: (*world).convertToTree},
 }
 
 // grangeBinary is the program under test, and tempRoot the directory of everything that a run writes.

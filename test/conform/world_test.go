@@ -134,8 +134,8 @@ func (w *world) bucket(change ...func(*s3.CreateBucketInput)) *string {
 		}
 		_, err := w.CreateBucket(w.ctx, in)
 		w.ok(err)
-		if w.d.hasTrees {
-			w.convertToTree()
+		if w.d.prepareBucket != nil {
+			w.d.prepareBucket(w)
 		}
 	}
 	return &w.name
