@@ -198,11 +198,7 @@ func (u *update) indexFile(ctx context.Context, o *store.Object) error {
 	u.addDocument(node, o.Key)
 	u.addKey(nodeKey(node, fingerprint, content.text != ""))
 	u.addDates(o, modified, content.taken, mediaType)
-	var key []byte
-	for w := range words.Split(content.text) {
-		key = append(append(key[:0], w.Folded...), 0)
-		u.addKey(key)
-	}
+	u.addWords(content.text)
 	switch {
 	case content.isStored:
 	case content.text != "":
@@ -227,6 +223,14 @@ func (u *update) addDocument(node object.NodeID, key string) {
 }
 
 func (u *update) addKey(key []byte) { u.postings.Add(key, u.LastDocument) }
+
+func (u *update) addWords(text string) {
+	var key []byte
+	for w := range words.Split(text) {
+		key = append(append(key[:0], w.Folded...), 0)
+		u.addKey(key)
+	}
+}
 
 func (u *update) addDates(o *store.Object, modified, taken time.Time, mediaType string) {
 	add := func(order Order, at time.Time) { u.addKey(orderKey(order, at.Unix(), o.ETag, o.Tree.FileID)) }

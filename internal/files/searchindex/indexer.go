@@ -52,6 +52,7 @@ type Indexer struct {
 	o       IndexerOptions
 
 	lastBucket id.Bucket                     // of the catalog when buckets were listed
+	generation catalog.Generation            // the same
 	buckets    map[id.Group][]*watchedBucket // all that clients can have
 	applied    map[id.Group]uint64           // when the group's buckets were last compared
 	compared   time.Time                     // zero: the caller has rested since
@@ -72,7 +73,7 @@ type watchedBucket struct {
 func (x *Indexes) NewIndexer(o IndexerOptions) *Indexer { return &Indexer{indexes: x, o: o} }
 
 // Step works for a few seconds on one index, and reports whether there is more to do now. Buckets take turns. It does
-// nothing before format 6.
+// nothing before format 6, nor during a full restore.
 func (ix *Indexer) Step(ctx context.Context) (more bool, err error) {
 	if len(ix.queue) == 0 {
 		if err := ix.beginRound(ctx); err != nil || len(ix.queue) == 0 {
@@ -145,14 +146,20 @@ func (ix *Indexer) appliedIn(ctx context.Context, group id.Group) uint64 {
 	return ix.o.Applied(ctx, group)
 }
 
-// listBuckets reads this node's replica of the catalog when a bucket was made, and for each review.
+// listBuckets reads this node's replica of the catalog when a bucket was made, and for each review. A restore or a
+// recovery starts a review.
 func (ix *Indexer) listBuckets() error {
 	v := ix.indexes.catalog.View()
-	if present, err := v.Format(); err != nil || present < format.Six {
+	if present, err := v.Format(); err != nil || present < format.Six || store.CheckNoRestore(v) != nil {
+		*ix = Indexer{indexes: ix.indexes, o: ix.o}
+		return err
+	}
+	generation, err := v.Generation()
+	if err != nil {
 		return err
 	}
 	last, err := v.LastBucket()
-	isReview := ix.o.Now().Sub(ix.reviewed).Abs() >= reviewInterval
+	isReview := ix.o.Now().Sub(ix.reviewed).Abs() >= reviewInterval || generation != ix.generation
 	if err != nil || last == ix.lastBucket && !isReview {
 		return err
 	}
@@ -185,6 +192,7 @@ func (ix *Indexer) listBuckets() error {
 	}
 	ix.buckets = all
 	ix.lastBucket = last
+	ix.generation = generation
 	ix.applied = map[id.Group]uint64{}
 	if isReview {
 		ix.reviewed = ix.o.Now()
