@@ -24,6 +24,9 @@ import (
 const (
 	// hitBatch is how many hits are looked up at a time.
 	hitBatch = 64
+	// statLanes is how many goroutines read the files of a batch. Each read is a call at a node without a replica; with
+	// one, it costs less than a new goroutine's stack.
+	statLanes = 8
 	// maxLookups is how many hits a FolderIndex looks up.
 	maxLookups = 50_000
 	// maxMembers is up to how many files of a subfolder are listed, so that hits outside it need no lookup.
@@ -222,14 +225,19 @@ func (x *FolderIndex) lookUp(
 			files = append(files, &found[i])
 		}
 	}
-	return found, togetherUpTo(ctx, dateLookups, len(files), func(ctx context.Context, i int) error {
-		f := files[i]
-		page, err := t.store.List(ctx, t.Bucket, store.ListOptions{Prefix: f.entry.Key, Max: 1, Meta: true})
-		f.entry = nil
-		if len(page.Entries) > 0 && page.Entries[0].FileID == f.Node {
-			f.entry = &page.Entries[0]
+	return found, togetherUpTo(ctx, statLanes, min(statLanes, len(files)), func(ctx context.Context, lane int) error {
+		for i := lane; i < len(files); i += statLanes {
+			f := files[i]
+			page, err := t.store.List(ctx, t.Bucket, store.ListOptions{Prefix: f.entry.Key, Max: 1, Meta: true})
+			if err != nil {
+				return fmt.Errorf("look up a file: %w", err)
+			}
+			f.entry = nil
+			if len(page.Entries) > 0 && page.Entries[0].FileID == f.Node {
+				f.entry = &page.Entries[0]
+			}
 		}
-		return err
+		return nil
 	})
 }
 
