@@ -176,7 +176,7 @@ func (w *world) forgetDeleted() {
 }
 
 func TestSearchChecksRightsWhenItIsAsked(t *testing.T) {
-	w, ctx := newWorld(t), t.Context()
+	w := newWorld(t)
 	w.write("private/salary.txt", "secret figures", "choir/list.txt", "secret songs", "choir/safe/pin.txt", "secret pin",
 		"one.txt", "secret one")
 	bob, eve := w.person("bob"), w.person("eve")
@@ -190,7 +190,7 @@ func TestSearchChecksRightsWhenItIsAsked(t *testing.T) {
 	w.finds(eve, "txt", "one.txt:one.txt")
 
 	deny := func(statement string) {
-		w.is(w.o.Store.SetDocument(ctx, w.tree().Bucket, access.PolicyDocument,
+		w.is(w.o.Store.SetDocument(w.Context(), w.tree().Bucket, access.PolicyDocument,
 			[]byte(`{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Principal":"*",`+statement+`}]}`)), nil)
 	}
 	deny(`"Action":"s3:GetObject","Resource":"arn:aws:s3:::adas/choir/safe/*"`)
@@ -199,14 +199,14 @@ func TestSearchChecksRightsWhenItIsAsked(t *testing.T) {
 	deny(`"Action":"s3:ListBucket","Resource":"arn:aws:s3:::adas","Condition":{"StringLike":{"s3:prefix":"choir/safe/*"}}`)
 	w.finds(bob, "pin", "")
 
-	w.is(w.tree().Move(ctx, "choir/list.txt", "private/list.txt"), nil)
+	w.is(w.tree().Move(w.Context(), "choir/list.txt", "private/list.txt"), nil)
 	w.finds(bob, "songs", "")
 	w.finds(w.ada, "songs", "adas:private/list.txt[secret *songs*]")
-	w.is(w.tree().Unshare(ctx, operator, "one.txt", eve.ID), nil)
+	w.is(w.tree().Unshare(w.Context(), operator, "one.txt", eve.ID), nil)
 	w.finds(eve, "secret", "")
 	visited, err := w.visit(w.share(w.tree(), NewLink{Path: "private/", UploadMax: 1}))
 	w.is(err, nil)
-	w.is(second(visited.Search(ctx, "", "secret", "")), ErrDenied)
+	w.is(second(visited.Search(w.Context(), "", "secret", "")), ErrDenied)
 }
 
 func TestIndexHasNothingOfContentUnderOtherKeys(t *testing.T) {
@@ -354,14 +354,14 @@ func TestPagesOfASearchHaveEachResultOnce(t *testing.T) {
 
 // Two indexers take steps between random changes. A listing of the bucket says what must be found.
 func TestSearchAgreesWithAListing(t *testing.T) {
-	w, ctx, random := newWorld(t), t.Context(), rand.New(rand.NewPCG(4, 1))
+	w, random := newWorld(t), rand.New(rand.NewPCG(4, 1))
 	pick := func(all ...string) string { return all[random.IntN(len(all))] }
 	folder := func() string { return pick("aa/", "bb/", "cc/") + pick("", "aa/", "dd/") }
 	file := func() string { return folder() + pick("red", "green", "blue") + ".txt" }
 	indexers := []*searchindex.Indexer{w.newIndexer(), w.newIndexer()}
 	agree := func(word string, inText bool) {
 		var want []string
-		_, err := w.tree().WalkFiles(ctx, 1000, func(string) bool { return true }, func(entries []Entry) error {
+		_, err := w.tree().WalkFiles(w.Context(), 1000, func(string) bool { return true }, func(entries []Entry) error {
 			for _, e := range entries {
 				if inText && e.Size == int64(len(word)) {
 					want = append(want, "adas:"+e.Path+"[*"+word+"*]")
@@ -379,19 +379,19 @@ func TestSearchAgreesWithAListing(t *testing.T) {
 		case 0, 1, 2:
 			w.write(file(), pick("fig", "pear", "apple"))
 		case 3:
-			_ = tree.Move(ctx, file(), file())
+			_ = tree.Move(w.Context(), file(), file())
 		case 4:
-			_ = tree.Move(ctx, folder(), folder())
+			_ = tree.Move(w.Context(), folder(), folder())
 		case 5:
-			_ = tree.Delete(ctx, pick(file(), folder()))
+			_ = tree.Delete(w.Context(), pick(file(), folder()))
 		case 6:
-			_ = tree.Undelete(ctx, pick(file(), folder()), 0)
+			_ = tree.Undelete(w.Context(), pick(file(), folder()), 0)
 		case 7:
 			w.passed += time.Duration(random.IntN(90)) * time.Minute
 			fallthrough
 		default:
 			for range random.IntN(4) {
-				w.is(second(indexers[random.IntN(2)].Step(ctx)), nil)
+				w.is(second(indexers[random.IntN(2)].Step(w.Context())), nil)
 			}
 		}
 		agree(pick("red", "reen", "lue"), false)

@@ -121,7 +121,7 @@ func (c *call) eachCandidate(
 	if strings.Trim(below, "/") != "" {
 		mounts = []*resource{within}
 	}
-	offer := func(t *files.Tree, i *files.Info) error {
+	offer := func(t *files.Tree, i *files.Info) error { //nolint:unparam // the type that EachStarred takes
 		n := slices.IndexFunc(mounts, func(r *resource) bool { return r.tree == t })
 		if n >= 0 && strings.HasPrefix(i.Path, mounts[n].path) {
 			visit(candidate{mounts[n], i})

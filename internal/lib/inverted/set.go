@@ -3,6 +3,7 @@ package inverted
 import (
 	"iter"
 	"math/bits"
+	"slices"
 )
 
 // Set is a set of ids, as a bitmap. The zero value is empty.
@@ -54,8 +55,8 @@ func (s Set) IsEmpty() bool {
 // Descending yields the ids, the highest first.
 func (s Set) Descending() iter.Seq[uint32] {
 	return func(yield func(uint32) bool) {
-		for i := len(s) - 1; i >= 0; i-- {
-			for word := s[i]; word != 0; {
+		for i, word := range slices.Backward(s) {
+			for word != 0 {
 				bit := bits.Len64(word) - 1
 				word &^= 1 << bit
 				if !yield(uint32(i*64 + bit)) {

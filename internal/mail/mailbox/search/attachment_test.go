@@ -17,7 +17,6 @@ import (
 )
 
 func TestTextOfAttachmentsIsFoundFromFormatSixOn(t *testing.T) {
-	ctx := t.Context()
 	w := mailboxtest.On(t, storetest.NewAtFormat(t, format.Five), func(o *mailbox.Options) {
 		o.IndexBytes = 1 << 20
 		o.ManualIndexing = true
@@ -26,7 +25,7 @@ func TestTextOfAttachmentsIsFoundFromFormatSixOn(t *testing.T) {
 	_, box := w.LogIn("ada")
 	inbox := w.View(box).Folders[0].ID
 	attach := func(name string, data []byte) {
-		_, err := box.Append(ctx, inbox, mailbox.NewMessage{Content: strings.NewReader(
+		_, err := box.Append(t.Context(), inbox, mailbox.NewMessage{Content: strings.NewReader(
 			"Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\nhello\r\n--b\r\n" +
 				"Content-Type: application/octet-stream; name=" + name + "\r\nContent-Transfer-Encoding: base64\r\n\r\n" +
 				base64.StdEncoding.EncodeToString(data) + "\r\n--b--\r\n")})
@@ -46,9 +45,9 @@ func TestTextOfAttachmentsIsFoundFromFormatSixOn(t *testing.T) {
 		for _, e := range w.View(box).Folders[0].All() {
 			entries = append(entries, e)
 		}
-		found, err := Find(ctx, box, entries, Query(q, Flags))
+		found, err := Find(t.Context(), box, entries, Query(q, Flags))
 		w.Must(err)
-		excerpts, err := Excerpts(ctx, box, found, q.Terms)
+		excerpts, err := Excerpts(t.Context(), box, found, q.Terms)
 		w.Must(err)
 		if len(found) != want || want > 0 && !strings.Contains(excerpts[0].Body.HTML(), "<mark>") {
 			t.Errorf("%s, %s: got %v, want %d messages with snippets", when, text, excerpts, want)
@@ -56,15 +55,15 @@ func TestTextOfAttachmentsIsFoundFromFormatSixOn(t *testing.T) {
 	}
 	index := func(want int) {
 		t.Helper()
-		if progress, err := box.UpdateTextIndex(ctx); err != nil || progress.Indexed != want {
+		if progress, err := box.UpdateTextIndex(t.Context()); err != nil || progress.Indexed != want {
 			t.Errorf("got %+v, %v, want %d messages read", progress, err, want)
 		}
 	}
 	finds("without an index", "cotisation", 2)
 	index(3)
 	finds("at format 5", "cotisation", 0)
-	w.Must(w.Catalog.UpdateNode(ctx, id.Node{1}, catalog.NodeUpdate{Format: new(format.Six)}))
-	w.Must(w.Catalog.RaiseFormat(ctx, format.Six))
+	w.Must(w.Catalog.UpdateNode(t.Context(), id.Node{1}, catalog.NodeUpdate{Format: new(format.Six)}))
+	w.Must(w.Catalog.RaiseFormat(t.Context(), format.Six))
 	finds("before the index is rebuilt", "hello", 3)
 	index(3)
 	index(0)
