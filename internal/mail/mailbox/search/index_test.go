@@ -106,8 +106,10 @@ func (r *randomMail) newQuery() (string, Criterion, func(text string, root *mess
 	return text, Query(q, Flags), func(text string, root *message.Part) bool {
 		summary, err := message.Summarize(strings.NewReader(text))
 		r.Must(err)
-		found, err := analysis.Match(root, q.Terms)
-		r.Must(err)
+		matcher := analysis.NewMatcher(q.Terms)
+		r.Must(analysis.Walk(root, matcher.Add))
+		r.Must(analysis.WalkAttachments(r.t.Context(), root, matcher.Add)) // some are named like text files
+		found := matcher.Matches()
 		return found && (q.HasAttachment == nil || summary.HasAttachment)
 	}
 }
