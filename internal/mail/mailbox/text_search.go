@@ -87,7 +87,9 @@ func (t *TextIndex) readManifest(ctx context.Context, from *store.Store) error {
 	t.open = map[uint64]*fulltext.Segment{}
 	covered := MessageID(0)
 	for _, s := range manifest.Segments {
-		covered += s.Last - s.First + 1
+		if s.HasAttachments || !h.indexesAttachments() {
+			covered += s.Last - s.First + 1
+		}
 	}
 	if covered < x.LastMessage {
 		m.startIndexer(ctx, h, 0)

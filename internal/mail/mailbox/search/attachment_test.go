@@ -17,7 +17,8 @@ import (
 )
 
 func TestTextOfAttachmentsIsFoundFromFormatSixOn(t *testing.T) {
-	w := mailboxtest.On(t, storetest.NewAtFormat(t, format.Five), func(o *mailbox.Options) {
+	parts := storetest.NewAtFormat(t, format.Five)
+	w := mailboxtest.On(t, parts, func(o *mailbox.Options) {
 		o.IndexBytes = 1 << 20
 		o.ManualIndexing = true
 	})
@@ -37,15 +38,17 @@ func TestTextOfAttachmentsIsFoundFromFormatSixOn(t *testing.T) {
 		attach(name, data)
 	}
 	attach("damaged.pdf", []byte("%PDF-1.7 cotisation"))
+	entries := func() (all []*mailbox.Entry) {
+		for _, e := range w.View(box).Folders[0].All() {
+			all = append(all, e)
+		}
+		return all
+	}
 	finds := func(when, text string, want int) {
 		t.Helper()
 		q, err := analysis.ParseQuery(text, time.UTC)
 		w.Must(err)
-		var entries []*mailbox.Entry
-		for _, e := range w.View(box).Folders[0].All() {
-			entries = append(entries, e)
-		}
-		found, err := Find(t.Context(), box, entries, Query(q, Flags))
+		found, err := Find(t.Context(), box, entries(), Query(q, Flags))
 		w.Must(err)
 		excerpts, err := Excerpts(t.Context(), box, found, q.Terms)
 		w.Must(err)
@@ -65,8 +68,16 @@ func TestTextOfAttachmentsIsFoundFromFormatSixOn(t *testing.T) {
 	w.Must(w.Catalog.UpdateNode(t.Context(), id.Node{1}, catalog.NodeUpdate{Format: new(format.Six)}))
 	w.Must(w.Catalog.RaiseFormat(t.Context(), format.Six))
 	finds("before the index is rebuilt", "hello", 3)
-	index(3)
-	index(0)
+	_, searcher := mailboxtest.On(t, parts, func(o *mailbox.Options) { o.IndexBytes = 1 << 20 }).LogIn("ada")
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
+		// A search alone starts the indexer.
+		q, err := analysis.ParseQuery("cotisation", time.UTC)
+		w.Must(err)
+		found, err := Find(t.Context(), searcher, entries(), Query(q, Flags))
+		if w.Must(err); len(found) > 0 {
+			break
+		}
+	}
 	for text, want := range map[string]int{
 		"cotisation": 2, `body:"choeur a fixe"`: 2, `"fixe a choeur"`: 0, "filename:cotisation": 0, "hello": 3,
 	} {
