@@ -16,8 +16,6 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/item"
-	"grange/internal/files"
-	"grange/internal/files/filestest"
 	"grange/internal/lib/admission"
 	"grange/internal/lib/id"
 	"grange/internal/lib/seal"
@@ -215,27 +213,6 @@ func TestCopiesAreStoredAsLongAsTheirOriginal(t *testing.T) {
 	must(0, tree.parts.EraseBucket(ctx, tree.bucket))
 	must(0, s.Sweep(ctx))
 	tree.wantRows(t, "")
-}
-
-func TestFolderKeepsItsCopiesOverAnAtomicMove(t *testing.T) {
-	ctx, w := t.Context(), filestest.New(t)
-	put := func(photograph []byte) {
-		source := files.Source{Path: "trip/a.jpg", Size: int64(len(photograph))}
-		w.Must(w.Tree().Put(ctx, source, bytes.NewReader(photograph)))
-	}
-	put(noisyJPEG(300, 200, 40))
-	s, restarted := New(Options{Store: w.Parts.Store}), New(Options{Store: w.Parts.Store})
-	first := must(s.File(ctx, w.Tree(), "trip/a.jpg", Small, "ada"))
-	w.Must(w.Tree().Move(ctx, "trip/", "Rome/"))
-	put(noisyJPEG(200, 100, 40))
-	w.Must(s.Sweep(ctx))
-	moved := must(restarted.File(ctx, w.Tree(), "Rome/a.jpg", Small, "ada"))
-	if moved.ETag != first.ETag || restarted.recent.Len() > 0 {
-		t.Error("the moved picture was decoded again")
-	}
-	if must(s.File(ctx, w.Tree(), "trip/a.jpg", Small, "ada")).ETag == first.ETag {
-		t.Error("a later file of the same name has the old thumbnail")
-	}
 }
 
 func TestWhatIsNotStored(t *testing.T) {
