@@ -32,7 +32,7 @@ func (t *Tree) HasActivity(path string) bool {
 // back through its moves, and spells the paths inside it as they would be now. It returns when the journal starts, and
 // is ErrTooMany after it has looked at limit entries.
 func (t *Tree) eachChange(
-	ctx context.Context, folder string, since time.Time, limit int, visit func(*object.JournalEntry) error,
+	ctx context.Context, folder string, since time.Time, limit int, visit func(*scopedEntry) error,
 ) (start time.Time, _ error) {
 	if !t.HasActivity(folder) || !IsFolder(folder) {
 		return start, ErrDenied
@@ -44,7 +44,7 @@ func (t *Tree) eachChange(
 			return start, err
 		}
 		for i := range page {
-			e := &page[i]
+			e := &scopedEntry{JournalEntry: page[i]}
 			if !e.Time.After(since) {
 				return start, nil
 			}
@@ -63,17 +63,30 @@ func (t *Tree) eachChange(
 // journalScope is the key of a folder now, and at the entry of the journal that has been reached.
 type journalScope struct{ now, then string }
 
+// scopedEntry is an entry of the journal that concerns a folder.
+type scopedEntry struct {
+	object.JournalEntry
+	// enters and leaves say that a move came from outside the folder, or went there.
+	enters, leaves bool
+}
+
 // translate reports whether an entry is about the folder's content, and then gives it present paths.
-func (s *journalScope) translate(e *object.JournalEntry) bool {
+func (s *journalScope) translate(e *scopedEntry) bool {
 	if e.IsFolder && e.Kind == object.Moved && within(s.then, e.Path) {
 		s.then = e.From + s.then[len(e.Path):]
 		return false
 	}
-	isInside := false
-	for _, path := range []*string{&e.Path, &e.From} {
-		if rest, ok := strings.CutPrefix(*path, s.then); ok && *path != "" {
-			*path, isInside = s.now+rest, true
-		}
+	isInside := s.respell(&e.Path)
+	wasInside := e.From != "" && s.respell(&e.From)
+	e.enters = e.From != "" && !wasInside
+	e.leaves = !isInside
+	return isInside || wasInside
+}
+
+func (s *journalScope) respell(path *string) (isInside bool) {
+	rest, isInside := strings.CutPrefix(*path, s.then)
+	if isInside {
+		*path = s.now + rest
 	}
 	return isInside
 }
@@ -97,13 +110,13 @@ func (t *Tree) Activity(ctx context.Context, folder string, skip int) (all []Cha
 	var ids []object.NodeID
 	seen := 0
 	_, err := t.eachChange(ctx, folder, t.files.o.Now().Add(-KeepDays*24*time.Hour), maxActivityScan+skip,
-		func(e *object.JournalEntry) error {
+		func(e *scopedEntry) error {
 			if len(entries) == pageMax {
 				next = seen
 				return errEnough
 			}
 			if seen++; seen > skip {
-				entries, ids = append(entries, *e), append(ids, e.Node)
+				entries, ids = append(entries, e.JournalEntry), append(ids, e.Node)
 			}
 			return nil
 		})
@@ -127,6 +140,15 @@ func (t *Tree) Activity(ctx context.Context, folder string, skip int) (all []Cha
 		all = append(all, change)
 	}
 	return all, next, err
+}
+
+// ActivityStart is the time from which on all changes are known. A conversion or a restore from a backup starts anew.
+func (t *Tree) ActivityStart(ctx context.Context) (time.Time, error) {
+	_, start, err := t.store.Journal(ctx, t.Bucket, 0, 1)
+	if limit := t.files.o.Now().Add(-KeepDays * 24 * time.Hour); start.Before(limit) {
+		start = limit
+	}
+	return start, err
 }
 
 func (t *Tree) authorLabel(ctx context.Context, name string) (string, error) {

@@ -125,9 +125,19 @@ type movePage struct {
 	Moves []plannedMove `json:"moves"`
 }
 
+// only returns the page with the moves that have failed, or nil.
+func (p *movePage) only(failures []Failure) *movePage {
+	if len(failures) == 0 {
+		return nil
+	}
+	return &movePage{slices.DeleteFunc(slices.Clone(p.Moves), func(m plannedMove) bool {
+		return !slices.ContainsFunc(failures, func(f Failure) bool { return f.Path == m.From })
+	})}
+}
+
 var (
 	moveJobs = db.Table[moveJob]{Prefix: "job/"}
-	// movePages has the items that a job has not finished, under pageKey.
+	// movePages has the items that a job has not moved, under pageKey.
 	movePages = db.Table[movePage]{Prefix: "page/"}
 )
 
@@ -267,13 +277,14 @@ func (t *Tree) createJob(ctx context.Context, key string, transfers []*Transfer)
 		return nil
 	})
 	if err != nil || running >= maxRunningMoves {
-		return nil, cmp.Or(err, error(ErrTooManyMoves))
+		return nil, cmp.Or(err, ErrTooManyMoves)
 	}
 	pages := slices.Collect(slices.Chunk(moves, movesPerPage))
 	folder, _ := Split(first.To)
 	run := &moveRun{files: t.files, rows: rows, key: key, job: moveJob{
-		Person: t.person.ID, Source: jobFolder{t.ID(), t.Bucket.ID}, Target: jobFolder{first.Into.ID(), first.Into.Bucket.ID},
-		Request: t.jobRequest(first.Into), Path: first.From, Folder: folder, Items: len(moves), Pages: len(pages),
+		Person: t.person.ID, Request: t.jobRequest(first.Into),
+		Source: jobFolder{t.ID(), t.Bucket.ID}, Target: jobFolder{first.Into.ID(), first.Into.Bucket.ID},
+		Path: first.From, Folder: folder, Items: len(moves), Pages: len(pages),
 		Node: moves[0].Node, Before: first.before, History: historyOf(rows), Created: t.files.o.Now(),
 		Runner: rand.Text(), Total: total,
 	}}
@@ -348,6 +359,26 @@ func (f *Files) EndMove(ctx context.Context, p *people.Person, moveID string) er
 	return err
 }
 
+// RetryMove lets one of a person's moves that has failed go on with what is left.
+func (f *Files) RetryMove(ctx context.Context, p *people.Person, moveID string) error {
+	rows, exists, err := f.storedJobs(ctx)
+	if !exists {
+		return err
+	}
+	defer f.wakeMoves()
+	_, err = moveJobs.Upsert(ctx, rows, moveID, func(j *moveJob, _ bool) error {
+		if j.Person != p.ID || !j.Ended || j.Seen {
+			return db.SkipWrite
+		}
+		j.Ended = false
+		j.NextPage = 0
+		j.Failed = 0
+		j.Failures = nil
+		return nil
+	})
+	return err
+}
+
 // deleteJobs deletes the jobs that match, with their pages.
 func (f *Files) deleteJobs(ctx context.Context, rows db.Partition, match func(key string, j *moveJob) bool) error {
 	return moveJobs.ScanRows(ctx, rows, db.Query{}, func(row db.Row[moveJob]) error {
@@ -355,7 +386,7 @@ func (f *Files) deleteJobs(ctx context.Context, rows db.Partition, match func(ke
 			return nil
 		}
 		// The pages go first, so that none is left without a job. A job that has changed meanwhile keeps what is left.
-		for page := row.Value.NextPage; page < row.Value.Pages; page++ {
+		for page := range row.Value.Pages {
 			if err := movePages.Set(ctx, rows, pageKey(row.Key, page), nil); err != nil {
 				return err
 			}

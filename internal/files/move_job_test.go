@@ -176,6 +176,27 @@ func TestUnfinishedMoveTakesNothingThatItMayNotAnyMore(t *testing.T) {
 	}
 }
 
+func TestMoveThatFailsHalfWayKeepsItsSharesAndStaysListed(t *testing.T) {
+	inMoveWorld(t, func(w *world) {
+		bob := w.person("bob")
+		shared, link := w.shareWith(bob, "d/", ReadAccess), w.share(w.tree(), NewLink{Path: "d/"})
+		bucket := w.openAs(w.ada, "more").Bucket.ID
+		w.is(w.o.Catalog.SetLimits(w.Context(), bucket, catalog.Limits{Objects: 4}), nil) // all but the folder itself
+		x := &Transfer{From: "d/", Into: w.openAs(w.ada, "more"), To: "d/", Move: true}
+		w.is(w.tree().Transfer(w.Context(), x), store.ErrQuota)
+		moves := w.hasMoves(w.ada, "d/ ended=true total=5 failures=[{d/ "+store.ErrQuota.Error()+"}]")
+		w.openAs(bob, shared)
+		w.is(second(w.visit(link)), nil)
+
+		w.is(w.o.Catalog.SetLimits(w.Context(), bucket, catalog.Limits{}), nil)
+		w.is(w.RetryMove(w.Context(), w.ada, moves[0].ID), nil)
+		w.runMoves()
+		w.hasMoves(w.ada, "")
+		w.is(second(w.Open(w.Context(), bob, shared, Request{})), ErrNotFound)
+		w.is(second(w.visit(link)), ErrNoLink)
+	})
+}
+
 func TestLargeSelectionGoesOnAfterTheWaitAndNamesWhatFailed(t *testing.T) {
 	inMoveWorld(t, func(w *world) {
 		var paths []string
@@ -189,7 +210,7 @@ func TestLargeSelectionGoesOnAfterTheWaitAndNamesWhatFailed(t *testing.T) {
 		result, err := w.tree().TransferBatch(w.Context(), Batch{
 			Paths: paths, Into: w.openAs(w.ada, "more"), Move: true, Wait: time.Second,
 		})
-		if w.is(err, nil); !result.GoesOn {
+		if w.is(err, nil); !result.IsUnfinished {
 			w.Fatalf("got %+v", result)
 		}
 		w.runMoves()
@@ -199,5 +220,11 @@ func TestLargeSelectionGoesOnAfterTheWaitAndNamesWhatFailed(t *testing.T) {
 		}
 		w.is(moves[0].Failures[0].Err, store.ErrQuota)
 		w.hasFiles(w.tree(), "d/a d/e/b d/e/c d/z "+moves[0].Failures[0].Path)
+
+		w.is(w.o.Catalog.SetLimits(w.Context(), more.Bucket.ID, catalog.Limits{}), nil)
+		w.is(w.RetryMove(w.Context(), w.ada, moves[0].ID), nil)
+		w.runMoves()
+		w.hasMoves(w.ada, "")
+		w.hasFiles(w.tree(), "d/a d/e/b d/e/c d/z")
 	})
 }

@@ -70,10 +70,10 @@ func isTemporaryFailure(err error) bool {
 }
 
 // moveByJob stores transfers as a job, and runs it until it is done or wait ends; 0: until ctx ends. It returns the
-// items that have failed, or else that the job goes on in the background.
+// items that have failed, and whether Files.Moves lists the job: it goes on, or has failed half-way.
 func (t *Tree) moveByJob(
 	ctx context.Context, key string, transfers []*Transfer, wait time.Duration,
-) (failures []Failure, goesOn bool, _ error) {
+) (failures []Failure, isListed bool, _ error) {
 	ctx = barrier.Unshared(ctx)
 	run, err := t.createJob(ctx, key, transfers)
 	if err != nil {
@@ -94,7 +94,7 @@ func (t *Tree) moveByJob(
 	if err != nil && waiting.Err() != nil && ctx.Err() == nil {
 		return nil, true, nil
 	}
-	return failures, false, err
+	return failures, len(failures) > 0 && run.moved.Load() > 0, err
 }
 
 // update changes the stored job if it is still this runner's, and is errJobLost otherwise.
@@ -131,10 +131,15 @@ func (r *moveRun) giveUp(ctx context.Context, cause error) ([]Failure, error) {
 	failure := Failure{r.job.Path, cause}
 	return []Failure{failure}, r.update(ctx, func(_ *db.Txn, j *moveJob) {
 		j.addFailures(failure)
-		j.Runner = ""
-		j.Ended = true
-		j.Seen = r.isAwaited
+		r.end(j)
 	})
+}
+
+// end marks a job as ended. One that has failed half-way stays on its person's list, so that she can finish it.
+func (r *moveRun) end(j *moveJob) {
+	j.Runner = ""
+	j.Ended = true
+	j.Seen = r.isAwaited && j.Moved == 0
 }
 
 // runWith moves the items that are left. After an error the job is unfinished.
@@ -201,13 +206,11 @@ func (r *moveRun) runPage(ctx context.Context, from, into *Tree, number int) ([]
 		}
 	}
 	return failures, r.update(ctx, func(tx *db.Txn, j *moveJob) {
-		movePages.Delete(tx, pageKey(r.key, number))
+		movePages.Put(tx, pageKey(r.key, number), page.only(failures))
 		j.addFailures(failures...)
 		j.NextPage = number + 1
 		if j.NextPage == j.Pages {
-			j.Runner = ""
-			j.Ended = true
-			j.Seen = r.isAwaited
+			r.end(j)
 		}
 	})
 }

@@ -6,109 +6,16 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	"grange/internal/cluster/index/object"
 	"grange/internal/lib/barrier"
-	"grange/internal/lib/id"
-	"grange/internal/lib/phrase"
 	"grange/internal/store"
 	"grange/internal/store/access"
 )
 
-// This file restores a folder to an earlier time. It undoes the journal's entries, the latest first, by ordinary
-// changes: so nothing is deleted for good, a restore is undone by another, and one that broke off can be repeated.
-
-// maxRewindChanges is how many entries of the journal a restore looks through.
-const maxRewindChanges = 200_000
-
-// ErrTooEarly reports a time before the journal of a folder starts.
-var ErrTooEarly = phrase.NewError(phrase.Invalid, "files.too-early", "files: the journal does not reach so far back")
-
-// RewindItem is a file or a folder that a restore changes.
-type RewindItem struct {
-	// Kind is what the restore does: object.Deleted, Restored, Moved or Updated.
-	Kind object.ChangeKind
-	Path string
-
-	node      object.NodeID
-	lastPath  string
-	etag      string // of the content that it had; "": it has not changed
-	didExist  bool
-	doesExist bool
-	isOlder   bool // it was made before the time, and may have been in the trash then
-}
-
-// Rewind is what a restore would do. It holds for the moment at which it was planned.
-type Rewind struct {
-	Items []*RewindItem
-	// Latest is when the last change was made. A restore to that time undoes this one.
-	Latest time.Time
-
-	entries []object.JournalEntry // to be undone, without updates
-	edited  []*RewindItem         // whose content may differ
-}
-
-// PlanRewind finds the changes below a folder since a time. The errors are ErrDenied, ErrTooEarly and ErrTooMany.
-func (t *Tree) PlanRewind(ctx context.Context, folder string, to time.Time) (*Rewind, error) {
-	if kept, err := t.HasTrash(ctx); !kept || !t.Writable() {
-		return nil, cmp.Or(err, ErrDenied)
-	}
-	r, byNode := &Rewind{}, map[object.NodeID]*RewindItem{}
-	takenOut := map[uint64][]*RewindItem{} // as in folderUndoer
-	start, err := t.eachChange(ctx, folder, to, maxRewindChanges, func(e *object.JournalEntry) error {
-		r.Latest = cmp.Or(r.Latest, e.Time)
-		item := byNode[e.Node]
-		if item == nil {
-			item = &RewindItem{node: e.Node, lastPath: e.Path, doesExist: e.Kind != object.Deleted}
-			byNode[e.Node] = item
-			r.Items = append(r.Items, item)
-		}
-		item.Path, item.etag = cmp.Or(e.From, e.Path), cmp.Or(e.PreviousETag, item.etag)
-		item.didExist = e.Kind != object.Added && e.Kind != object.Restored
-		item.isOlder = e.Kind != object.Added
-		if e.Kind == object.Restored && e.Deletion != 0 {
-			takenOut[e.Deletion] = append(takenOut[e.Deletion], item)
-		} else if e.Kind == object.Deleted {
-			for _, file := range takenOut[e.Deletion] {
-				file.didExist = true
-			}
-		}
-		if e.Kind != object.Updated {
-			r.entries = append(r.entries, *e)
-		}
-		return nil
-	})
-	if err == nil && to.Before(start) {
-		err = ErrTooEarly
-	}
-	r.entries = slices.DeleteFunc(r.entries, func(e object.JournalEntry) bool {
-		return !e.IsFolder && !byNode[e.Node].isOlder && !byNode[e.Node].doesExist
-	})
-	r.edited = slices.DeleteFunc(slices.Clone(r.Items), func(item *RewindItem) bool {
-		return item.etag == "" || !item.isOlder || IsFolder(item.Path)
-	})
-	r.Items = slices.DeleteFunc(r.Items, func(item *RewindItem) bool { return !item.classify() })
-	slices.SortFunc(r.Items, func(a, b *RewindItem) int { return strings.Compare(a.Path, b.Path) })
-	return r, err
-}
-
-// classify sets the kind, and reports whether the restore changes anything.
-func (item *RewindItem) classify() bool {
-	switch {
-	case !item.didExist:
-		item.Kind, item.Path = object.Deleted, item.lastPath
-		return item.doesExist
-	case !item.doesExist:
-		item.Kind = object.Restored
-	case item.Path != item.lastPath:
-		item.Kind = object.Moved
-	default:
-		item.Kind = object.Updated
-		return item.etag != ""
-	}
-	return true
-}
+// This file carries out the restore of a folder to an earlier time. It undoes the journal's entries, the latest
+// first, by ordinary changes: so nothing is deleted for good, a restore is undone by another, and one that broke off
+// can be repeated.
 
 // Rewind carries out a plan, and returns what could not be restored. It does not stop when ctx is canceled.
 func (t *Tree) Rewind(ctx context.Context, r *Rewind) (failures []Failure, _ error) {
@@ -116,7 +23,20 @@ func (t *Tree) Rewind(ctx context.Context, r *Rewind) (failures []Failure, _ err
 	if _, err := t.Locks(ctx); err != nil { // read once, before the steps share them
 		return nil, err
 	}
-	folders := folderUndoer{t, map[object.NodeID]object.NodeID{}, map[uint64][]object.JournalEntry{}}
+	// Contents go first, so that no later one is moved to where others may read it.
+	var inTrash, present []*RewindItem
+	for _, item := range r.edited {
+		if item.isPresent {
+			present = append(present, item)
+		} else {
+			inTrash = append(inTrash, item)
+		}
+	}
+	failures = t.restoreContents(ctx, present)
+	undoer := journalUndoer{
+		tree: t, items: r.byNode, renewed: map[object.NodeID]object.NodeID{}, hadNoFiles: map[object.NodeID]bool{},
+		takenOut: map[uint64][]object.JournalEntry{},
+	}
 	for rest := r.entries; len(rest) > 0; {
 		step := rest[:countIndependent(rest)]
 		rest = rest[len(step):]
@@ -126,23 +46,22 @@ func (t *Tree) Rewind(ctx context.Context, r *Rewind) (failures []Failure, _ err
 		}
 		failures = append(failures, forEachPath(ctx, paths, func(ctx context.Context, i int) error {
 			if step[i].IsFolder {
-				return folders.undo(ctx, &step[i])
+				return undoer.undoFolderChange(ctx, &step[i])
 			}
-			return t.undoFileChange(ctx, &step[i])
+			return undoer.undoFileChange(ctx, &step[i])
 		})...)
 		for _, e := range step {
 			if e.Kind == object.Restored && e.Deletion != 0 {
-				folders.takenOut[e.Deletion] = append(folders.takenOut[e.Deletion], e)
+				undoer.takenOut[e.Deletion] = append(undoer.takenOut[e.Deletion], e)
 			}
 		}
 	}
-	paths := make([]string, len(r.edited))
-	for i, item := range r.edited {
-		paths[i] = item.Path
+	failures = append(failures, t.restoreContents(ctx, inTrash)...)
+	for _, item := range r.Items {
+		if item.Obstacle != nil {
+			failures = append(failures, Failure{item.Path, item.Obstacle})
+		}
 	}
-	failures = append(failures, forEachPath(ctx, paths, func(ctx context.Context, i int) error {
-		return t.restoreContent(ctx, r.edited[i])
-	})...)
 	t.files.logFailure(ctx, "update shares", t.refreshSharesAt(ctx, ""))
 	slices.SortStableFunc(failures, func(a, b Failure) int { return strings.Compare(a.Path, b.Path) })
 	return slices.CompactFunc(failures, func(a, b Failure) bool { return a.Path == b.Path }), nil
@@ -170,12 +89,19 @@ func (t *Tree) currentNode(ctx context.Context, node object.NodeID) (*object.Nod
 	return found[node], nil
 }
 
-func (t *Tree) undoFileChange(ctx context.Context, e *object.JournalEntry) error {
-	n, err := t.currentNode(ctx, e.Node)
+func (u journalUndoer) undoFileChange(ctx context.Context, e *object.JournalEntry) error {
+	t, item := u.tree, u.items[e.Node]
+	n, err := t.currentNode(ctx, item.node)
 	isArrival := e.Kind == object.Added || e.Kind == object.Restored
 	switch {
 	case err != nil && isArrival:
 		return unlessGone(err)
+	case errors.Is(err, ErrNotFound) && e.Kind == object.Deleted: // its only version was moved onto another file
+		if err := t.copyContent(ctx, item, e.Path, absent); err != nil {
+			return err
+		}
+		item.node, err = nodeAt(ctx, t.files.o.Store, t.Bucket, e.Path)
+		return err
 	case err != nil:
 		return err
 	case e.Kind == object.Deleted:
@@ -188,44 +114,74 @@ func (t *Tree) undoFileChange(ctx context.Context, e *object.JournalEntry) error
 	return t.Move(ctx, n.Path, e.From)
 }
 
-// folderUndoer undoes the entries about folders, one after the other. It goes by their paths, since a folder gets a new
-// id when it is emptied and filled again.
-type folderUndoer struct {
-	tree *Tree
+// journalUndoer undoes entries of the journal. For folders it goes by their paths, since a folder gets a new id when it
+// is emptied and filled again.
+type journalUndoer struct {
+	tree  *Tree
+	items map[object.NodeID]*RewindItem
 	// renewed has the present ids of folders by those in the journal.
 	renewed map[object.NodeID]object.NodeID
+	// hadNoFiles has the folders that were empty when they were moved or restored.
+	hadNoFiles map[object.NodeID]bool
 	// takenOut has the files that were restored out of a deleted folder, by its deletion. They come back with it.
 	takenOut map[uint64][]object.JournalEntry
 }
 
-func (u folderUndoer) undo(ctx context.Context, e *object.JournalEntry) error {
+func (u journalUndoer) undoFolderChange(ctx context.Context, e *object.JournalEntry) error {
 	t := u.tree
 	if e.Kind == object.Deleted {
 		return u.undelete(ctx, e)
 	}
 	present, err := nodeAt(ctx, t.files.o.Store, t.Bucket, e.Path)
 	if present == 0 {
+		u.hadNoFiles[e.Node] = true
 		return err
 	}
 	u.renewed[e.Node] = present
-	if e.Kind == object.Moved {
-		return t.Move(ctx, e.Path, e.From)
+	if e.Kind != object.Moved {
+		return t.Delete(ctx, e.Path)
 	}
-	return t.Delete(ctx, e.Path)
+	if err := t.deleteIfNoFiles(ctx, e.From); err != nil {
+		return err
+	}
+	return t.Move(ctx, e.Path, e.From)
 }
 
-func (u folderUndoer) undelete(ctx context.Context, e *object.JournalEntry) error {
+// deleteIfNoFiles frees the name of a later folder whose files have been undone. It may have got an object of its own
+// while it had files, which the journal does not report.
+func (t *Tree) deleteIfNoFiles(ctx context.Context, folder string) error {
+	exists := false
+	err := t.walk(ctx, folder, func(some []Entry) error {
+		exists = true
+		if slices.ContainsFunc(some, func(e Entry) bool { return !IsFolder(e.Path) }) {
+			return errEnough
+		}
+		return nil
+	})
+	if err == nil && exists {
+		return t.Delete(ctx, folder)
+	}
+	if errors.Is(err, errEnough) {
+		return nil
+	}
+	return err
+}
+
+func (u journalUndoer) undelete(ctx context.Context, e *object.JournalEntry) error {
 	t, takenOut := u.tree, u.takenOut[e.Deletion]
 	n, err := t.currentNode(ctx, cmp.Or(u.renewed[e.Node], e.Node))
+	if err == nil && n.Objects > 0 && n.Deleted != nil {
+		err = t.deleteIfNoFiles(ctx, e.Path)
+	}
 	if err == nil && n.Objects > 0 {
 		err = t.undeleteTo(ctx, n, e.Path)
-	} else if len(takenOut) > 0 {
-		err = unlessGone(err) // they were all that it had
+	} else if len(takenOut) > 0 || u.hadNoFiles[e.Node] {
+		err = unlessGone(err) // nothing else was in it
 	} else {
 		err = cmp.Or(err, ErrNotFound)
 	}
 	for _, file := range takenOut {
-		err = cmp.Or(err, t.undoFileChange(ctx, &object.JournalEntry{
+		err = cmp.Or(err, u.undoFileChange(ctx, &object.JournalEntry{
 			Kind: object.Deleted, Node: file.Node, Path: e.Path + file.Inside,
 		}))
 	}
@@ -248,53 +204,37 @@ func (t *Tree) undeleteTo(ctx context.Context, n *object.Node, path string) erro
 	}))
 }
 
-// restoreContent makes the version that a file had the present one. It is ErrNotFound if that was thinned out.
+// restoreContents gives files the content that the plan has found for them.
+func (t *Tree) restoreContents(ctx context.Context, items []*RewindItem) []Failure {
+	paths := make([]string, len(items))
+	for i, item := range items {
+		paths[i] = item.Path
+	}
+	return forEachPath(ctx, paths, func(ctx context.Context, i int) error { return t.restoreContent(ctx, items[i]) })
+}
+
+// restoreContent makes the version that a file had the present one.
 func (t *Tree) restoreContent(ctx context.Context, item *RewindItem) error {
 	n, err := t.currentNode(ctx, item.node)
 	if err != nil || n.Deleted != nil { // with a folder that was in the trash then
 		return err
 	}
-	var version *id.Version
-	isCurrent := false
-	err = t.walkVersions(ctx, n.Path, "", func(e *object.ListEntry) error {
-		if e.DeleteMarker || e.FileID != n.ID || e.ETag != item.etag {
-			return nil
-		}
-		version, isCurrent = &e.ID, e.Latest
-		return errEnough
-	})
-	switch {
-	case err != nil || isCurrent:
+	return t.copyContent(ctx, item, n.Path, object.Condition{})
+}
+
+// copyContent writes the content that a file had to a path, unless the file has it still.
+func (t *Tree) copyContent(ctx context.Context, item *RewindItem, path string, c object.Condition) error {
+	version, err := t.findContent(ctx, item)
+	if err != nil || version.FileID == item.node && version.Latest {
 		return err
-	case version == nil:
-		return ErrNotFound
 	}
-	return t.Restore(ctx, n.Path, *version)
-}
-
-// OwnOverwrite returns the version that the person has replaced by the present one, or nil. She could read that, so she
-// may bring it back although the history of a share is not hers.
-func (t *Tree) OwnOverwrite(ctx context.Context, current *store.Object, path string) (*id.Version, error) {
-	if t.link != nil || current.Tree.Author != t.person.Name || t.May(access.PutObject, path) != nil {
-		return nil, nil //nolint:nilerr // she has nothing to undo
+	if err := t.May(access.PutObject, path); err != nil {
+		return err
 	}
-	versions, err := t.asManager().Versions(ctx, path)
-	if len(versions) == 0 || errors.Is(err, ErrDenied) {
-		return nil, unlessGone(err)
-	}
-	return &versions[0].Version, err
-}
-
-// UndoOverwrite restores what OwnOverwrite finds, or is ErrNotFound.
-func (t *Tree) UndoOverwrite(ctx context.Context, path string) error {
-	current, err := t.File(ctx, path, nil)
+	o, err := t.File(ctx, version.Key, &version.ID)
 	if err != nil {
 		return err
 	}
-	defer current.Close()
-	version, err := t.OwnOverwrite(ctx, current, path)
-	if version == nil {
-		return cmp.Or(err, ErrNotFound)
-	}
-	return t.asManager().Restore(ctx, path, *version)
+	defer o.Close()
+	return t.copy(ctx, path, store.CopyOptions{Source: o, Meta: t.metaOfCopy(o, path), Condition: c})
 }

@@ -67,7 +67,7 @@ func (w rewindWorld) change(random *rand.Rand, text string) {
 	file := func() string { return folder() + []string{"x", "y"}[random.IntN(2)] }
 	t, ctx := w.Tree(), w.Context()
 	var err error
-	switch random.IntN(9) {
+	switch random.IntN(10) {
 	case 0:
 		err = t.Move(ctx, file(), file())
 	case 1:
@@ -76,6 +76,11 @@ func (w rewindWorld) change(random *rand.Rand, text string) {
 		err = t.Delete(ctx, folder())
 	case 3:
 		_, err = w.Parts.DeleteObject(ctx, t.Bucket, store.DeleteOptions{Key: file()})
+	case 5:
+		to := file()
+		if there, _ := t.Stat(ctx, to); there != nil {
+			err = t.Transfer(ctx, &files.Transfer{From: file(), Into: t, To: to, Move: true, Replace: there})
+		}
 	case 4:
 		err = t.Undelete(ctx, []string{file(), folder()}[random.IntN(2)], 0)
 	default:
@@ -150,6 +155,9 @@ func TestRewindUndoesRansomwareInARenamedFolderOnly(t *testing.T) {
 	if failures, err := w.Tree().Rewind(ctx, plan); len(failures) != 1 || failures[0].Path != "job/c" || err != nil {
 		t.Errorf("a version that is gone: got %v, %v", failures, err)
 	}
+	if !errors.Is(plan.Items[0].Obstacle, files.ErrNotKept) {
+		t.Errorf("the preview promises %+v", plan.Items[0])
+	}
 	changes, _, err = w.Tree().Activity(ctx, "job/", 0)
 	if slices.ContainsFunc(changes, func(c files.Change) bool { return c.Path == "job/ransom" }) || err != nil {
 		t.Errorf("a purged file is in the activity: %+v, %v", changes, err)
@@ -159,6 +167,58 @@ func TestRewindUndoesRansomwareInARenamedFolderOnly(t *testing.T) {
 	w.put("job/c", "late")
 	if _, err := w.Tree().PlanRewind(ctx, "job/", tuesday.Add(-time.Hour)); !errors.Is(err, files.ErrTooEarly) {
 		t.Errorf("before the journal: %v", err)
+	}
+}
+
+func TestRewindNeitherTakesFromOtherFoldersNorGivesToThem(t *testing.T) {
+	t.Parallel()
+	w, ctx := rewindWorld{filestest.New(t)}, t.Context()
+	for _, path := range []string{"open/list", "open/sub/a", "open/back", "open/stays", "closed/own"} {
+		w.put(path, "public")
+	}
+	tuesday := w.mark()
+	w.put("open/sub/late", "public")
+	for _, name := range []string{"list", "sub/", "back"} {
+		w.Must(w.Tree().Move(ctx, "open/"+name, "closed/"+name))
+	}
+	for _, path := range []string{"closed/list", "closed/sub/new", "closed/back"} {
+		w.put(path, "secret")
+	}
+	w.Must(w.Tree().Move(ctx, "closed/back", "open/private/back"))
+	want := w.contents()
+
+	plan, err := w.Tree().PlanRewind(ctx, "open/", tuesday)
+	w.Must(err)
+	failures, err := w.Tree().Rewind(ctx, plan)
+	movedOut := []files.Failure{
+		{Path: "open/back", Err: files.ErrMovedOut}, {Path: "open/list", Err: files.ErrMovedOut},
+		{Path: "open/sub/", Err: files.ErrMovedOut},
+	}
+	if got := w.contents(); !maps.Equal(got, want) || !slices.Equal(failures, movedOut) || err != nil {
+		t.Errorf("got %v (%v, %v), want %v", got, failures, err, want)
+	}
+	w.rewind("closed/", tuesday, map[string]string{
+		"open/private/back": "secret", "open/stays": "public", "closed/own": "public",
+	})
+}
+
+func TestWhatIsMovedToAnotherTopFolderComesBackAsItWas(t *testing.T) {
+	t.Parallel()
+	w, ctx := rewindWorld{filestest.New(t)}, t.Context()
+	w.put("d/once", "only")
+	w.put("d/twice", "draft")
+	w.put("d/twice", "final")
+	want, before := w.contents(), w.mark()
+	more, err := w.Files.Open(ctx, w.Ada, "more", files.Request{})
+	w.Must(err)
+	defer more.Close()
+	w.Must(w.Tree().Transfer(ctx, &files.Transfer{From: "d/", Into: more, To: "d/", Move: true}))
+	after := w.mark()
+	w.rewind("", before, want)
+	w.rewind("", after, map[string]string{})
+	w.Must(w.Tree().Undelete(ctx, "d/", 0))
+	if got := w.contents(); !maps.Equal(got, want) {
+		t.Errorf("the trash gives %v, want %v", got, want)
 	}
 }
 

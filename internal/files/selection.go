@@ -63,8 +63,8 @@ type BatchResult struct {
 	Clashes []string
 	// Replaceable says that all clashes are between two files, and that the destination keeps earlier versions.
 	Replaceable bool
-	// GoesOn says that the move has not ended within Batch.Wait. Files.Moves tells how far it is.
-	GoesOn bool
+	// IsUnfinished says that the move has not ended within Batch.Wait, or has failed half-way. Files.Moves tells more.
+	IsUnfinished bool
 }
 
 // outermost sorts paths, and drops repetitions and what is inside a folder among them.
@@ -126,9 +126,11 @@ func (t *Tree) moveBatchByJob(
 	if len(ready) == 0 {
 		return nil
 	}
-	failures, goesOn, err := t.moveByJob(ctx, rand.Text(), ready, wait)
-	result.Failures = append(result.Failures, failures...)
-	result.GoesOn = goesOn
+	failures, isListed, err := t.moveByJob(ctx, rand.Text(), ready, wait)
+	result.IsUnfinished = isListed
+	if !isListed {
+		result.Failures = append(result.Failures, failures...)
+	}
 	return err
 }
 

@@ -53,9 +53,10 @@ func (t *Tree) carriesShares(x *Transfer) bool {
 	return x.Into.Bucket.ID == t.Bucket.ID && x.Replace == nil
 }
 
-// beforeMove ends the shares that cannot follow. It comes first because a move may end half-way.
+// beforeMove ends the shares that cannot follow. It comes first because a move may end half-way. A share
+// with an id needs none of this: it stops working when its file or folder has left.
 func (t *Tree) beforeMove(ctx context.Context, x *Transfer) error {
-	if !x.Move || t.setsAside(x) || t.carriesShares(x) || t.keepsIDs(x) {
+	if !x.Move || t.setsAside(x) || t.carriesShares(x) || t.top.hasIDs {
 		return nil
 	}
 	return t.endSharesAt(ctx, x.From)

@@ -103,7 +103,9 @@ func (x *SyncIndex) sharedFile(ctx context.Context) (*Info, error) {
 	return cmp.Or(file, &Info{}), err
 }
 
-func (x *SyncIndex) mayList(folder *Info) bool { return x.tree.May(access.ListBucket, folder.Path) == nil }
+func (x *SyncIndex) mayList(folder *Info) bool {
+	return x.tree.May(access.ListBucket, folder.Path) == nil
+}
 
 // FolderETag changes whenever anything below the folder does, or the rights to it. A folder that may not be listed has
 // an ETag, too, so that an app asks for it and is refused.

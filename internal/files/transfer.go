@@ -248,6 +248,8 @@ func (t *Tree) settleLinks(ctx context.Context, x *Transfer) error {
 		return nil
 	case t.setsAside(x):
 		return t.awaitSave(ctx, x.From)
+	case t.top.hasIDs: // its links stop working with its deletion
+		return nil
 	}
 	return t.revokeAt(ctx, x.From)
 }
@@ -263,7 +265,7 @@ func (t *Tree) transferAll(ctx context.Context, x *Transfer) error {
 	if err := t.beforeMove(ctx, x); err != nil {
 		return err
 	}
-	if x.Move && IsFolder(x.From) && !t.keepsIDs(x) {
+	if x.Move && IsFolder(x.From) && !t.top.hasIDs {
 		if err := t.revokeAt(ctx, x.From); err != nil { // first: the rest may end half-way
 			return err
 		}
@@ -347,15 +349,38 @@ func (t *Tree) transferFile(ctx context.Context, x *Transfer, from string) (err 
 	if err != nil || !x.Move {
 		return err
 	}
-	ctx = context.WithoutCancel(ctx) // a version that stays behind would count twice, and fill the trash
+	ctx = context.WithoutCancel(ctx) // so that the two deletions are not parted
 	err = t.deleteFound(ctx, o, t.setsAside(x))
-	if err == nil && !o.ID.IsNull() && leaves { // else it would count twice for the quota
-		err = t.asManager().delete(ctx, access.DeleteObjectVersion, []Entry{{Path: from, Version: o.ID}})
+	if err == nil && !o.ID.IsNull() && leaves {
+		err = t.dropMovedVersion(ctx, x, from, o)
 	}
 	if errors.Is(err, store.ErrPrecondition) || errors.Is(err, store.ErrLocked) || errors.Is(err, ErrDenied) {
 		return nil // what somebody wrote meanwhile stays, and so does a version that is protected
 	}
 	return err
+}
+
+// dropMovedVersion deletes a version that has been moved, so that it does not count twice for the quota. The trash of a
+// tree keeps it where history has an allowance, or where it would otherwise show an earlier version as the file.
+func (t *Tree) dropMovedVersion(ctx context.Context, x *Transfer, path string, o *store.Object) error {
+	owner := t.asManager()
+	if t.top.hasIDs && !t.keepsIDs(x) {
+		if store.HasTrashRule(t.Bucket) && t.Bucket.Limits.Bytes == 0 {
+			return nil
+		}
+		hasOthers := false
+		err := owner.walkVersions(ctx, path, "", func(e *object.ListEntry) error {
+			hasOthers = hasOthers || e.FileID == o.Tree.FileID && e.ID != o.ID
+			if hasOthers || IsFolder(path) {
+				return errEnough
+			}
+			return nil
+		})
+		if err != nil || hasOthers {
+			return err
+		}
+	}
+	return owner.delete(ctx, access.DeleteObjectVersion, []Entry{{Path: path, Version: o.ID}})
 }
 
 // metaOfCopy is what a version says about itself at another path. A media type that only followed from the old name

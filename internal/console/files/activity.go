@@ -31,10 +31,18 @@ type activityPage struct {
 	Changes []files.Change
 	Next    int
 	Zone    string
+	Start   time.Time
 }
 
 // KindOf names a change, for the key of its text.
 func (activityPage) KindOf(kind object.ChangeKind) string { return changeNames[kind] }
+
+// IsRename reports whether a move stayed within one folder.
+func (activityPage) IsRename(change files.Change) bool {
+	from, _ := files.Split(change.From)
+	to, _ := files.Split(change.Path)
+	return from == to
+}
 
 // Before is the value of the field "at" for the moment before a change.
 func (activityPage) Before(change files.Change) string {
@@ -47,6 +55,9 @@ func showActivity(c *request, at *spaces.Location) (err error) {
 		return err
 	}
 	if p.Changes, p.Next, err = at.Tree.Activity(c.Ctx, at.Path, c.OffsetParam("skip")); err != nil {
+		return err
+	}
+	if p.Start, err = at.Tree.ActivityStart(c.Ctx); err != nil {
 		return err
 	}
 	return c.Show("folder-activity", p)
@@ -81,6 +92,16 @@ type rewindGroup struct {
 	Paths       []string
 }
 
+func rewindGroupOf(item *files.RewindItem) string {
+	switch {
+	case errors.Is(item.Obstacle, files.ErrMovedOut):
+		return "moved-out"
+	case item.Obstacle != nil:
+		return "not-kept"
+	}
+	return changeNames[item.Kind]
+}
+
 func previewRewind(c *request, at *spaces.Location) error {
 	plan, to, err := c.planRewind(at)
 	if err != nil {
@@ -91,10 +112,10 @@ func previewRewind(c *request, at *spaces.Location) error {
 		Time   time.Time
 		Groups []rewindGroup
 	}{Location: at, Time: to}
-	for _, kind := range []object.ChangeKind{object.Updated, object.Restored, object.Moved, object.Deleted} {
-		group := rewindGroup{Kind: changeNames[kind]}
+	for _, kind := range []string{"not-kept", "moved-out", "updated", "restored", "moved", "deleted"} {
+		group := rewindGroup{Kind: kind}
 		for _, item := range plan.Items {
-			if item.Kind != kind {
+			if rewindGroupOf(item) != kind {
 				continue
 			}
 			if group.Count++; group.Count <= maxListedItems {

@@ -1,8 +1,8 @@
 package files
 
 import (
-	"cmp"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"html/template"

@@ -20,6 +20,7 @@ var folderRoutes = shell.OwnData([]*route{
 
 	shell.Page(movesPath, hasAccount, showMoves),
 	shell.Form(movesPath, "end", hasAccount, endMove),
+	shell.Form(movesPath, "retry", hasAccount, retryMove),
 
 	shell.Page(folderPickerPath, hasAccount, showFolderPicker),
 	shell.Form(folderPickerPath, "", hasAccount, showFolderPicker).WithFormLimit(maxSelectionBytes),

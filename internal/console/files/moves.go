@@ -61,3 +61,10 @@ func endMove(c *request) error {
 	}
 	return c.Redirect(movesPath)
 }
+
+func retryMove(c *request) error {
+	if err := c.app.Spaces.Files.RetryMove(c.Ctx, c.Person(), c.Field("move")); err != nil {
+		return err
+	}
+	return c.Redirect(movesPath)
+}

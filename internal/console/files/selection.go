@@ -113,10 +113,10 @@ func transferSelection(move bool) func(*request, *spaces.Location) error {
 				p.Replaceable = result.Replaceable
 				return c.Show("name-clash", p)
 			}
-			if result.GoesOn && len(result.Failures) == 0 {
+			if result.IsUnfinished && len(result.Failures) == 0 {
 				return c.Redirect(movesPath)
 			}
-			if result.GoesOn {
+			if result.IsUnfinished {
 				return c.finishBatch(at, &files.BatchResult{Failures: result.Failures}, movesPath, shell.Toast{})
 			}
 			text := c.Language.Say("selection.copied", result.Done, to.Name())

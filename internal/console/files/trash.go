@@ -2,6 +2,7 @@ package files
 
 import (
 	"strconv"
+	"strings"
 
 	"grange/internal/console/shell/spaces"
 	"grange/internal/files"
@@ -18,6 +19,7 @@ type trashPage struct {
 func (p trashPage) Row(e files.Entry) entryRow {
 	row := entryRow{Entry: e, Name: p.NameOf(e.Path), URL: p.URL("/trash", e.Path), IsFolder: files.IsFolder(e.Path)}
 	row.Kind, row.Icon = fileKind(e.Path)
+	row.Folder = strings.TrimSuffix(strings.TrimPrefix(p.FolderOf(e.Path), p.Path), "/")
 	return row
 }
 
