@@ -79,7 +79,7 @@ func TestEveryTextIsUsedAndEveryUseHasOne(t *testing.T) {
 		"holding.":             constants(t, "../identity/userdata", "HoldingType"),
 		"access.":              {"none", "read", "write", "members.none", "members.read", "members.write"},
 		"change.":              {"added", "updated", "deleted", "restored"},
-		"rewind.":              {"updated", "deleted", "moved", "restored"},
+		"rewind.":              {"updated", "deleted", "moved", "restored", "moved-out", "not-kept"},
 		"sharing.mail.":        {"read", "write"},
 		"allow.":               constants(t, "../mail/mta", "AllowKind"),
 		"phrase.site.refused.": constants(t, "../web/site", "Code"),

@@ -191,7 +191,8 @@ func TestRewindNeitherTakesFromOtherFoldersNorGivesToThem(t *testing.T) {
 	w.Must(err)
 	failures, err := w.Tree().Rewind(ctx, plan)
 	movedOut := []files.Failure{
-		{Path: "open/back", Err: files.ErrMovedOut}, {Path: "open/list", Err: files.ErrMovedOut},
+		{Path: "open/back", Err: files.ErrMovedOut},
+		{Path: "open/list", Err: files.ErrMovedOut},
 		{Path: "open/sub/", Err: files.ErrMovedOut},
 	}
 	if got := w.contents(); !maps.Equal(got, want) || !slices.Equal(failures, movedOut) || err != nil {

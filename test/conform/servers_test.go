@@ -57,7 +57,8 @@ type deployment struct {
 type credential struct{ id, secret string }
 
 var deployments = []*deployment{
-	{name: "one node", count: 1}, {name: "three nodes", count: 3},
+	{name: "one node", count: 1},
+	{name: "three nodes", count: 3},
 	{name: "trees", count: 1, prepareBucket: (*world).convertToTree},
 }
 

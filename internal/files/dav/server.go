@@ -152,7 +152,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) mountOf(r *http.Request) (mount Mount) {
-	added := ""
+	var added []string
 	for _, m := range s.o.Mounts {
 		switch {
 		case m.OnlyMethod == "":
@@ -163,12 +163,12 @@ func (s *Server) mountOf(r *http.Request) (mount Mount) {
 		case r.Method == m.OnlyMethod:
 			return m
 		default:
-			added += ", " + m.OnlyMethod
+			added = append(added, m.OnlyMethod)
 		}
 	}
-	if added != "" && mount.Options != nil {
+	if len(added) > 0 && mount.Options != nil {
 		mount.Options = maps.Clone(mount.Options)
-		mount.Options["Allow"] += added
+		mount.Options["Allow"] += ", " + strings.Join(added, ", ")
 	}
 	return mount
 }
