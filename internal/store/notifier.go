@@ -75,6 +75,11 @@ type waitingBox struct {
 	group id.Group
 }
 
+func (b *waitingBox) isBarredFrom(t *notify.Target) bool {
+	serves, known := t.Serves(b.Owner)
+	return known && !serves
+}
+
 // NewNotifier is the notifier of this node. groups lists those of which it has replicas; they may change at any time.
 func (s *Store) NewNotifier(groups func() []id.Group) *Notifier {
 	n := &Notifier{store: s, groups: groups}
@@ -180,10 +185,7 @@ func (n *Notifier) serve(ctx context.Context, name string, boxes []waitingBox) (
 	if err != nil {
 		return 0, err
 	}
-	barred := func(b waitingBox) bool {
-		serves, known := t.Serves(b.Owner)
-		return known && !serves
-	}
+	barred := func(b waitingBox) bool { return b.isBarredFrom(t) }
 	for i := range boxes {
 		if barred(boxes[i]) {
 			if err := n.giveUp(ctx, boxes[i:i+1]); err != nil {
@@ -195,7 +197,7 @@ func (n *Notifier) serve(ctx context.Context, name string, boxes []waitingBox) (
 	for began := time.Now(); time.Since(began) < noticeTurn; {
 		before := told
 		for i := range boxes {
-			some, err := n.page(ctx, t, &boxes[i])
+			some, err := n.page(ctx, &boxes[i])
 			if told += some; err != nil {
 				return told, err
 			}
@@ -220,7 +222,7 @@ func (n *Notifier) giveUp(ctx context.Context, boxes []waitingBox) error {
 }
 
 // page tells the oldest events of an outbox, and takes out those of them behind which none is left.
-func (n *Notifier) page(ctx context.Context, t *notify.Target, box *waitingBox) (told int, err error) {
+func (n *Notifier) page(ctx context.Context, box *waitingBox) (told int, err error) {
 	if !n.store.leads(box.group) {
 		return 0, nil
 	}
@@ -228,6 +230,15 @@ func (n *Notifier) page(ctx context.Context, t *notify.Target, box *waitingBox) 
 	events, err := v.Events(box.Bucket, box.Target, box.First-1, noticePage)
 	v.Close()
 	if err != nil || len(events) == 0 {
+		return 0, err
+	}
+	// The target is read after the events, so that it gets none that happened after it was taken from the account. The
+	// next turn drops those.
+	t, err := n.store.target(ctx, box.Target)
+	if errors.Is(err, ErrNoTarget) || err == nil && box.isBarredFrom(t) {
+		return 0, nil
+	}
+	if err != nil {
 		return 0, err
 	}
 	told, err = n.tell(ctx, t, &box.Outbox, events)

@@ -18,6 +18,34 @@ import (
 	"grange/internal/store/storetest"
 )
 
+func TestTargetThatIsTakenAwayDuringItsTurnHearsNoMore(t *testing.T) {
+	h := newHearing()
+	p := storetest.New(t, h.option)
+	b := p.Bucket(t, "box")
+	put := func(key string) {
+		if _, err := p.PutObject(t.Context(), b, store.PutOptions{Key: key}); err != nil {
+			t.Error(err)
+		}
+	}
+	addTargetFor(t, p, "own", b.Account.String())
+	if err := p.SetNotification(t.Context(), b, allFor("own"), true); err != nil {
+		t.Fatal(err)
+	}
+	h.refuse = func(_ string, e *engine.Event) error {
+		if e.Key == "before" {
+			addTargetFor(t, p, "own", strings.Repeat("ab", len(b.Account)))
+			put("after")
+		}
+		return nil
+	}
+	put("before")
+	n := notifying(t, p)[0]
+	eventually(t, "nothing waits", func() bool { return len(h.of("own")) > 0 && n.Report().Waiting == 0 })
+	if told := h.of("own"); len(told) != 1 {
+		t.Errorf("after it was taken from the account, it was told of %v", told[1:])
+	}
+}
+
 // hearing is a Teller that remembers what targets took.
 type hearing struct {
 	mu     sync.Mutex
