@@ -241,6 +241,9 @@ func TestEachProtocolFollowsTheGenerationAndNotTheUpgrade(t *testing.T) {
 		step()
 		after, isRaised := signals(), i%2 == 1
 		for name := range after {
+			if name == "root ETag" && !isRaised { // it is made from other counters now: the apps list their folders once
+				continue
+			}
 			if (after[name] != before[name]) != isRaised {
 				t.Errorf("step %d: %s went from %s to %s", i, name, before[name], after[name])
 			}

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"grange/internal/admin"
 	"grange/internal/lib/format"
 	"grange/internal/ops/health"
 	"grange/test/cluster/fleet"
@@ -251,9 +252,20 @@ func (c *Cluster) checkReplicas() error {
 	return nil
 }
 
-// FinishUpgrade waits until all nodes are known to run Program, and raises the format.
+// FinishUpgrade waits until all nodes are known to run Program, raises the format, and waits until the members' home
+// folders have file ids.
 func (c *Cluster) FinishUpgrade() {
 	c.AwaitOutput("upgrade finish --yes", fmt.Sprint("format ", format.Current))
+	c.Await("file ids in all home folders", func() error {
+		var listed admin.BucketList
+		c.Must(json.Unmarshal([]byte(c.Run("bucket list --json")), &listed))
+		for _, b := range listed.Buckets {
+			if strings.HasSuffix(b.Name, "-files") && !b.FileIDs {
+				return fmt.Errorf("%s has none", b.Name)
+			}
+		}
+		return nil
+	})
 }
 
 // Backup makes a backup at a new target, and returns that.

@@ -41,6 +41,9 @@ func isLeftOut(kind string) bool { return isLoopbackForm && slices.Contains(isol
 
 func (a *Association) makeSamples(isUpgraded bool) {
 	for _, s := range samples {
+		if isUpgraded && s.kind == "sync-state" { // the conversion has replaced the derived file IDs, once
+			a.firstRead[s.kind] = s.read(a)
+		}
 		if slices.Contains(newKinds, s.kind) != isUpgraded || isLeftOut(s.kind) {
 			continue
 		}
