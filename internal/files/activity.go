@@ -115,7 +115,8 @@ func (t *Tree) Activity(ctx context.Context, folder string, skip int) (all []Cha
 				next = seen
 				return errEnough
 			}
-			if seen++; seen > skip {
+			seen++
+			if seen > skip {
 				entries, ids = append(entries, e.JournalEntry), append(ids, e.Node)
 			}
 			return nil

@@ -139,7 +139,8 @@ func (f *Files) eachStarred(
 			if t, err = f.Open(ctx, p, s.Folder, r); unlessGone(err) != nil {
 				return err
 			}
-			if trees[s.Folder] = t; t != nil {
+			trees[s.Folder] = t
+			if t != nil {
 				defer t.Close()
 			}
 		}
@@ -162,7 +163,8 @@ func (f *Files) Starred(ctx context.Context, p *people.Person, count int, r Requ
 	all, _, err := f.readStars(ctx, p.ID)
 	if err == nil {
 		err = f.eachStarred(ctx, p, all, r, func(s *star, t *Tree, path string) error {
-			if found = append(found, Shortcut{Folder: t.top, Path: path, Time: s.Created}); len(found) == count {
+			found = append(found, Shortcut{Folder: t.top, Path: path, Time: s.Created})
+			if len(found) == count {
 				return errEnough
 			}
 			return nil

@@ -48,7 +48,8 @@ func (t *Tree) WalkInfos(ctx context.Context, folder string, limit int, visit fu
 			err = t.visitWithFolders(previous, i, visit)
 			previous = i.Path
 		}
-		if seen += len(page.Entries); err != nil || !page.Truncated {
+		seen += len(page.Entries)
+		if err != nil || !page.Truncated {
 			return seen, err
 		}
 		o.After = page.Next

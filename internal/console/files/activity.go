@@ -118,11 +118,13 @@ func previewRewind(c *request, at *spaces.Location) error {
 			if rewindGroupOf(item) != kind {
 				continue
 			}
-			if group.Count++; group.Count <= maxListedItems {
+			group.Count++
+			if group.Count <= maxListedItems {
 				group.Paths = append(group.Paths, item.Path)
 			}
 		}
-		if group.More = group.Count - len(group.Paths); group.Count > 0 {
+		group.More = group.Count - len(group.Paths)
+		if group.Count > 0 {
 			p.Groups = append(p.Groups, group)
 		}
 	}

@@ -190,7 +190,7 @@ func TestRecipientSeesAndLeavesAShareButCannotPassItOn(t *testing.T) {
 func TestShareesAreThoseWhomTheConsoleShows(t *testing.T) {
 	a := newLoggedInApp(t)
 	_, _, err := a.People.Create(t.Context(), filestest.Operator,
-		people.NewPerson{Name: "bobby", Title: "Robert Stranger", Password: filestest.Password})
+		people.NewPerson{Name: "bobby", Title: "Robert Outsider", Password: filestest.Password})
 	a.Must(err)
 	type entries []struct{ Label string }
 	type lists struct{ Users, Groups entries }

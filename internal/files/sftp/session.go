@@ -251,7 +251,8 @@ func (s *session) rename(t *files.Tree, from *files.Info, r *wire.Request) error
 			_, name := files.Split(to)
 			path, there = folder+name, nil
 		}
-		if to = path; files.IsFolder(from.Path) {
+		to = path
+		if files.IsFolder(from.Path) {
 			to += "/"
 		}
 		if there != nil && (r.Method == "Rename" || files.IsFolder(there.Path) || files.IsFolder(to)) {

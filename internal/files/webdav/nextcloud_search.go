@@ -150,7 +150,8 @@ func (c *call) eachCandidate(
 			continue
 		}
 		seen, err := m.tree.WalkInfos(ctx, m.path, left, func(i *files.Info) error { return offer(m.tree, i) })
-		if left -= seen; err != nil || left <= 0 {
+		left -= seen
+		if err != nil || left <= 0 {
 			return cmp.Or[error](err, errSearchScope)
 		}
 	}

@@ -71,7 +71,8 @@ func parseSearch(basic *dav.Element) (q *searchQuery, err error) {
 	}
 	for _, order := range basic.Child(dav.NS, "orderby").All(dav.NS, "order") {
 		compare := comparatorOf(propertyOf(order))
-		if q.terms++; compare == nil || q.terms > maxSearchTerms {
+		q.terms++
+		if compare == nil || q.terms > maxSearchTerms {
 			return nil, badSearch("it cannot be sorted by " + propertyOf(order))
 		}
 		if ascending := compare; order.Child(dav.NS, "descending") != nil {
@@ -111,7 +112,8 @@ func (q *searchQuery) compare(a, b candidate) int {
 
 // parse reads a condition. isRequired says that only "and" stands above it.
 func (q *searchQuery) parse(term *dav.Element, isRequired bool) (condition, error) {
-	if q.terms++; q.terms > maxSearchTerms {
+	q.terms++
+	if q.terms > maxSearchTerms {
 		return nil, badSearch("it has too many conditions")
 	}
 	operator := term.Name.Local

@@ -23,7 +23,8 @@ function showStatus(message) {
 }
 
 /**
- * Takes over what was saved. If she has typed on during a merge, her text lacks the others' edits, and so keeps its base.
+ * Takes over what was saved. If she has typed on during a merge, her text lacks the others' edits, and so keeps
+ * its base.
  * @param {{etag: string, merged?: string, message?: string}} answer
  * @param {string} sent
  */
