@@ -32,6 +32,7 @@ type Backend interface {
 	NewBuckets(ctx context.Context, a id.Account) (access.NewBuckets, error)
 	CreateBucket(ctx context.Context, o store.BucketOptions) (*catalog.Bucket, error)
 	DeleteBucket(ctx context.Context, b *catalog.Bucket) error
+	FreeBytes(ctx context.Context, b *catalog.Bucket) (free int64, limited bool, err error)
 
 	Rules(ctx context.Context, b *catalog.Bucket) (engine.BucketRules, error)
 	SetVersioning(ctx context.Context, b *catalog.Bucket, mode engine.Versioning) error

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"grange/internal/cluster/catalog"
@@ -127,6 +128,15 @@ func (c *call) answerRecreate(constraint string) error {
 }
 
 func headBucket(c *call) error {
+	if catalog.IsDirectoryKey(c.who.Credential.KeyID()) { // a directory's file system enforces the quota itself
+		free, limited, err := c.store.FreeBytes(c.ctx, c.bucket)
+		if err != nil {
+			return err
+		}
+		if limited {
+			c.set("x-grange-free-bytes", strconv.FormatInt(free, 10))
+		}
+	}
 	c.set("x-amz-bucket-region", c.server.regionOf(c.bucket))
 	c.set("x-amz-access-point-alias", "false")
 	c.set("Content-Type", "application/xml")

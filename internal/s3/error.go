@@ -99,6 +99,8 @@ var domainCodes = []struct {
 	{store.ErrDeleteMarker, MethodNotAllowed},
 	{store.ErrLocked, AccessDenied},
 	{store.ErrKeyRevoked, AccessDenied},
+	{store.ErrDirectory, AccessDenied},
+	{store.ErrLeased, AccessDenied},
 	{store.ErrFileLocked, AccessDenied},
 	{store.ErrNoObjectLock, InvalidRequest},
 	{store.ErrBucketState, InvalidBucketState},
@@ -133,6 +135,8 @@ var domainCodes = []struct {
 var domainMessages = map[error]string{
 	store.ErrLocked:       "Access Denied because object protected by object lock.",
 	store.ErrFileLocked:   "Somebody has locked the file by WebDAV. The console tells who, and can unlock it.",
+	store.ErrDirectory:    "The objects under directory/ are a replicated directory, which only its file system may change.",
+	store.ErrLeased:       "The bucket holds the state of a program, whose lease must be removed first.",
 	store.ErrNoObjectLock: "Bucket is missing Object Lock Configuration",
 
 	store.ErrKeyNeeded: "The object was stored using a form of Server Side Encryption. The correct parameters " +

@@ -18,6 +18,13 @@ func (s *Store) DeleteObject(ctx context.Context, b *catalog.Bucket, o DeleteOpt
 	if o.Condition.IfSeq != 0 && s.catalog.Allow(ctx, format.Four) != nil {
 		o.Condition.IfSeq = 0 // some replicas would ignore it
 	}
+	if o.VersionID == nil && s.isFileSystem(o.Key) {
+		version, err := s.versionToPurge(ctx, b, o.Key)
+		if err != nil {
+			return DeleteResult{}, err
+		}
+		o.VersionID = version
+	}
 	cmd := s.deletion(b, o)
 	cmd.SetAside = o.SetAside
 	r, err := s.propose(ctx, b.Group(o.Key), cmd)
@@ -34,11 +41,15 @@ func (s *Store) DeleteObject(ctx context.Context, b *catalog.Bucket, o DeleteOpt
 // DeleteObjects removes many objects; each result answers for itself. The deletions of one index group are one command.
 func (s *Store) DeleteObjects(ctx context.Context, b *catalog.Bucket, o []DeleteOptions) ([]DeleteResult, error) {
 	byGroup := make(map[id.Group][]int)
+	results := make([]DeleteResult, len(o))
 	for i := range o {
+		if err := s.checkDirectoryObject(b.ID, o[i].Key); err != nil {
+			results[i] = DeleteResult{Key: o[i].Key, VersionID: o[i].VersionID, Err: err}
+			continue
+		}
 		g := b.Group(o[i].Key)
 		byGroup[g] = append(byGroup[g], i)
 	}
-	results := make([]DeleteResult, len(o))
 	for g, places := range byGroup {
 		cmd := object.DeleteMany{Bucket: b.ID, Deletes: make([]object.Delete, len(places))}
 		for j, i := range places {

@@ -133,6 +133,9 @@ func (w *Lifecycle) judgeVersions(ctx context.Context, b *catalog.Bucket, now ti
 	var expiries []object.Expiry
 	var rules []string
 	for _, verdict := range at.judge.Take() {
+		if verdict.Action == lifecycle.Expire && catalog.IsDirectoryObject(b, verdict.Version.Key) {
+			continue // the age of a directory's object says nothing about the files in it
+		}
 		expiries, rules = append(expiries, expiryOf(&verdict)), append(rules, verdict.Rule)
 	}
 	if err := w.carryOut(ctx, b, now, expiries, rules); err != nil {

@@ -36,6 +36,9 @@ func (s *Store) PutObject(ctx context.Context, b *catalog.Bucket, o PutOptions) 
 	var done func()
 	put.Limits, done = s.reserveQuota(ctx, b, put.Version.Size)
 	defer done()
+	if s.isFileSystem(o.Key) { // it enforces the quota itself, and must be able to store what it has accepted
+		put.Limits = engine.Limits{}
+	}
 	return s.commitPut(ctx, b, &put, placed)
 }
 

@@ -152,6 +152,9 @@ func New(o Options) *Store {
 
 // propose carries out one command and returns its result, which may be a refusal.
 func (s *Store) propose(ctx context.Context, g id.Group, c index.Command) (index.Result, error) {
+	if err := s.checkLeasedBucket(c); err != nil {
+		return index.Result{}, err
+	}
 	return s.replicas.Propose(ctx, g, s.origin(), c)
 }
 

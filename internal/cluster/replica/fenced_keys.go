@@ -25,7 +25,8 @@ func (r *Request) RequireKey(keyID string) {
 	r.fencedKey = keyID
 }
 
-func (r *Request) requiredKey() string {
+// RequiredKey returns the fenced access key of the request, or "".
+func (r *Request) RequiredKey() string {
 	if !r.begun {
 		return ""
 	}

@@ -168,7 +168,7 @@ func (r *Request) Propose(
 	defer r.changed(g)
 	defer barrier.NoteWrite(ctx, g)
 	basis := r.basisNow()
-	if keyID := r.requiredKey(); keyID != "" && basis == 0 {
+	if keyID := r.RequiredKey(); keyID != "" && basis == 0 {
 		return r.proposeForKey(ctx, g, from, c, keyID)
 	}
 	if result, err = r.send(ctx, g, from, basis, c); err != nil {

@@ -87,6 +87,7 @@ var refusals = []struct{ cause, answer error }{
 	{files.ErrDenied, wire.ErrSSHFxPermissionDenied},
 	{people.ErrRefused, wire.ErrSSHFxPermissionDenied},
 	{store.ErrLocked, wire.ErrSSHFxPermissionDenied},
+	{store.ErrDirectory, wire.ErrSSHFxPermissionDenied},
 	{store.ErrKeyNeeded, wire.ErrSSHFxPermissionDenied},
 	{store.ErrFileLocked, fmt.Errorf("%w: somebody has locked it; see the console", wire.ErrSSHFxPermissionDenied)},
 	{files.ErrExists, refusedError("there is a file or a folder of this name")},

@@ -326,6 +326,7 @@ var refusals = []struct {
 	{store.ErrNoSpace, dav.Refuse(http.StatusInsufficientStorage, "The disks are full.")},
 	{store.ErrSizeMismatch, dav.Refuse(http.StatusBadRequest, "The content does not have the announced length.")},
 	{store.ErrLocked, dav.Refuse(http.StatusForbidden, "Object Lock protects this file.")},
+	{store.ErrDirectory, dav.Refuse(http.StatusForbidden, "This is a part of a program's replicated directory.")},
 	{store.ErrKeyNeeded, dav.Refuse(http.StatusForbidden, "An S3 program has encrypted this file with its own key.")},
 	{format.ErrNotYet, dav.Refuse(http.StatusNotImplemented, "This works once the servers' upgrade is finished.")},
 }
