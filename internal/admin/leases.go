@@ -20,6 +20,28 @@ type Lease struct {
 	// Failures counts how often in a row the program has ended by itself, and LastFailure tells how it last did.
 	Failures    int    `json:"failures"`
 	LastFailure string `json:"last_failure,omitempty"`
+	// SnapshotRequests wait for the program's next start, or are being carried out.
+	SnapshotRequests []LeaseSnapshotRequest `json:"snapshot_requests,omitempty"`
+	// SnapshotFailure tells why the last request failed, if it did.
+	SnapshotFailure string `json:"snapshot_failure,omitempty"`
+}
+
+// LeaseSnapshotRequest is something that an operator has asked of a lease's directory.
+type LeaseSnapshotRequest struct {
+	// Action is take, delete or revert.
+	Action   string `json:"action"`
+	Snapshot string `json:"snapshot"`
+}
+
+// LeaseSnapshot is a state of a lease's directory.
+type LeaseSnapshot struct {
+	Name string    `json:"name"`
+	Time time.Time `json:"time"`
+}
+
+// LeaseSnapshotList is the snapshots of a lease's directory, oldest first.
+type LeaseSnapshotList struct {
+	Snapshots []LeaseSnapshot `json:"snapshots"`
 }
 
 // LeaseHolder is where a program runs.

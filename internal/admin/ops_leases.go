@@ -55,4 +55,30 @@ var (
 		Summary:    "Remove a lease that has no holder and no standby. Its bucket stays.",
 		Permission: access.AdminManageSettings,
 	})
+	OpDeleteLeaseData = declare[NoBody, NoBody](appsSection, Endpoint{
+		Name: "DeleteLeaseData", Method: "DELETE", Path: "/v1/leases/{name}/data",
+		Summary:    "Erase the bucket of a removed lease, with its directory and snapshots.",
+		Permission: access.AdminManageBuckets, NoTimeout: true,
+	})
+	OpLeaseSnapshots = declare[NoBody, LeaseSnapshotList](appsSection, Endpoint{
+		Name: "LeaseSnapshots", Method: "GET", Path: "/v1/leases/{name}/snapshots",
+		Summary:    "List the snapshots of a lease's directory, oldest first.",
+		Permission: access.AdminReadSettings,
+	})
+	OpTakeLeaseSnapshot = declare[NoBody, Lease](appsSection, Endpoint{
+		Name: "TakeLeaseSnapshot", Method: "PUT", Path: "/v1/leases/{name}/snapshots/{snapshot}",
+		Summary:    "Take a snapshot of a lease's directory. Without a holder, the request waits for the next start.",
+		Permission: access.AdminManageSettings, NoTimeout: true,
+	})
+	OpDeleteLeaseSnapshot = declare[NoBody, Lease](appsSection, Endpoint{
+		Name: "DeleteLeaseSnapshot", Method: "DELETE", Path: "/v1/leases/{name}/snapshots/{snapshot}",
+		Summary:    "Delete a snapshot. Without a holder, the request waits for the next start.",
+		Permission: access.AdminManageSettings, NoTimeout: true,
+	})
+	OpRevertToLeaseSnapshot = declare[NoBody, Lease](appsSection, Endpoint{
+		Name: "RevertToLeaseSnapshot", Method: "POST", Path: "/v1/leases/{name}/snapshots/{snapshot}/revert",
+		Summary: "Restart a program with its directory as in a snapshot, after a snapshot of the present. Without a " +
+			"holder, the request waits for the next start.",
+		Permission: access.AdminManageSettings, NoTimeout: true,
+	})
 )

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -21,6 +22,7 @@ func (a *app) leaseCommand() *cobra.Command {
 		a.leaseHandoverCommand(),
 		a.oneLeaseCommand("stop", "Stop a program on all sites until it is started again", (*adminclient.Client).StopLease),
 		a.oneLeaseCommand("start", "Start a stopped program, and reset its failures", (*adminclient.Client).StartLease),
+		a.leaseSnapshotCommand(),
 		a.leaseRemoveCommand()))
 }
 
@@ -50,6 +52,12 @@ func printLease(w io.Writer, l admin.Lease) {
 	}
 	if l.Failures > 0 {
 		fmt.Fprintf(w, "failures\t%d in a row, last: %s\n", l.Failures, l.LastFailure)
+	}
+	for _, request := range l.SnapshotRequests {
+		fmt.Fprintf(w, "pending\t%s snapshot %s\n", request.Action, request.Snapshot)
+	}
+	if l.SnapshotFailure != "" {
+		fmt.Fprintf(w, "snapshot\tthe last request failed: %s\n", l.SnapshotFailure)
 	}
 }
 
@@ -96,15 +104,26 @@ func leaseRow(l admin.Lease) string {
 }
 
 func (a *app) leaseRemoveCommand() *cobra.Command {
-	return &cobra.Command{
+	var deleteData bool
+	c := &cobra.Command{
 		Use: "remove NAME", Short: "Remove the lease of a program that runs nowhere", Args: exactly("NAME"),
 		Long: `Remove a lease. End "grange run NAME" on every site first. The bucket app-NAME
-keeps the program's data until you delete it.`,
+keeps the program's data, and is no longer protected, unless --delete-data
+erases it.`,
 		RunE: a.called(func(ctx context.Context, c *adminclient.Client, args []string) error {
-			if err := c.RemoveLease(ctx, args[0]); err != nil {
+			err := c.RemoveLease(ctx, args[0])
+			if deleteData && errors.Is(err, &admin.Error{Code: admin.NotFound}) { // the bucket may be left
+				_, err = c.LeaseSnapshots(ctx, args[0]) // fails if neither exists
+			}
+			if deleteData && err == nil {
+				err = c.DeleteLeaseData(ctx, args[0])
+			}
+			if err != nil {
 				return err
 			}
 			return a.deleted("lease", args[0])
 		}),
 	}
+	c.Flags().BoolVar(&deleteData, "delete-data", false, "also erase the bucket, with the directory and its snapshots")
+	return c
 }

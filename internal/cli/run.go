@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"os/signal"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -22,12 +23,14 @@ import (
 )
 
 type runFlags struct {
-	user        string
-	ttl         time.Duration
-	stopTimeout time.Duration
-	s3Endpoint  string
-	dir         string
-	dirSync     bool
+	user           string
+	ttl            time.Duration
+	startTimeout   time.Duration
+	stopTimeout    time.Duration
+	s3Endpoint     string
+	dir            string
+	dirSync        bool
+	dirSyncOnClose bool
 }
 
 func (a *app) runCommand() *cobra.Command {
@@ -44,6 +47,9 @@ starts the command.
 
 With --dir, the command also gets a directory that follows it from site to
 site. What it has synced there is on a majority of the sites.
+
+If a route follows the lease and has a health path, a command that fails that
+check for a minute is restarted, and moved if that does not help.
 
 SIGTERM and SIGINT stop the command and release the lease. SIGHUP, SIGUSR1 and
 SIGUSR2 are passed on. When the command ends by itself, the lease is released
@@ -63,11 +69,14 @@ and its exit code is returned. See "grange lease" for managing the program.`,
 	f := c.Flags()
 	f.StringVar(&flags.user, "user", "", "run the command as `USER` (needs root)")
 	f.DurationVar(&flags.ttl, "ttl", lease.DefaultTTL, "`DURATION` without a renewal after which a standby takes over")
+	f.DurationVar(&flags.startTimeout, "start-timeout", runner.DefaultStartTimeout,
+		"`DURATION` that the command may take to pass the health check of its route")
 	f.DurationVar(&flags.stopTimeout, "stop-timeout", runner.DefaultStopTimeout,
 		"`DURATION` between SIGTERM and SIGKILL in a planned stop")
 	f.StringVar(&flags.s3Endpoint, "s3-endpoint", "", "S3 `URL` for the command (default: that of the local node)")
 	f.StringVar(&flags.dir, "dir", "", "mount the program's replicated directory at `PATH` while it runs (needs root)")
 	f.BoolVar(&flags.dirSync, "dir-sync", false, "make every change in --dir durable at once, without fsync")
+	f.BoolVar(&flags.dirSyncOnClose, "dir-sync-on-close", false, "make each file in --dir durable when it is closed")
 	return a.onNode(c)
 }
 
@@ -85,6 +94,7 @@ func (a *app) runOptions(flags runFlags, name string, command []string) (runner.
 	o := runner.Options{
 		Leases: &nodeLeases{connect: a.client}, Name: name, Command: command, Environ: a.environ,
 		User: flags.user, TTL: flags.ttl, StopTimeout: flags.stopTimeout,
+		ProbeRoutes: true, StartTimeout: flags.startTimeout,
 		S3Endpoint: a.localS3Endpoint, Logger: slog.New(slog.NewTextHandler(a.err, nil)),
 	}
 	if flags.ttl < lease.MinTTL || flags.ttl > lease.MaxTTL {
@@ -92,6 +102,9 @@ func (a *app) runOptions(flags runFlags, name string, command []string) (runner.
 	}
 	if flags.stopTimeout <= 0 {
 		return o, usage("--stop-timeout must be positive")
+	}
+	if flags.startTimeout <= 0 {
+		return o, usage("--start-timeout must be positive")
 	}
 	if flags.s3Endpoint != "" {
 		if u, err := url.Parse(flags.s3Endpoint); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
@@ -153,6 +166,10 @@ func (n *nodeLeases) Acquire(
 ) (result lease.AcquireResult, err error) {
 	err = n.call(func(c *adminclient.Client) (err error) {
 		result, err = c.AcquireLease(ctx, name, r)
+		if errors.Is(err, &admin.Error{Code: admin.Invalid}) && strings.Contains(err.Error(), `unknown field "directory"`) {
+			r.Directory = nil // the node still runs a release before format 6
+			result, err = c.AcquireLease(ctx, name, r)
+		}
 		return err
 	})
 	if errors.Is(err, &admin.Error{Code: admin.Invalid}) || errors.Is(err, &admin.Error{Code: admin.Unauthorized}) ||

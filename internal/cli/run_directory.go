@@ -12,8 +12,8 @@ import (
 // attachDirectory adds the directory of --dir to a runner's options, after checking that this site could mount it.
 func attachDirectory(o *runner.Options, flags runFlags) error {
 	if flags.dir == "" {
-		if flags.dirSync {
-			return usage("--dir-sync needs --dir")
+		if flags.dirSync || flags.dirSyncOnClose {
+			return usage("--dir-sync and --dir-sync-on-close need --dir")
 		}
 		return nil
 	}
@@ -33,6 +33,9 @@ func attachDirectory(o *runner.Options, flags runFlags) error {
 	if err != nil {
 		return fmt.Errorf("--dir: %w", err)
 	}
-	o.Attach = volume.Attach(volume.MountOptions{Path: path, SyncAll: flags.dirSync, Log: o.Logger})
+	o.Attach = volume.Attach(volume.MountOptions{
+		Path: path, SyncAll: flags.dirSync, SyncOnClose: flags.dirSyncOnClose, Log: o.Logger,
+	})
+	o.Directory = volume.Unmounted(o.Logger)
 	return nil
 }

@@ -61,11 +61,15 @@ func TestDirectoryIsImportedExportedAndRestored(t *testing.T) {
 	wantOutput(t, "same<nil>")(s.inDirectory("pad",
 		`find data -mindepth 1 -delete; cp -a out/. data; diff -r data.old data; echo same`))
 
-	// The write that passes the quota blocks, and the runner kills the command and names the cause.
-	s.grange("bucket", "quota", "app-pad", "--size", "1MiB")
-	output, err := s.inDirectory("pad", `trap '' TERM; echo three >data/note; sync data/note || true; echo acknowledged`)
-	wantOutput(t, "QuotaExceeded")(output, err)
-	if output != "" {
-		t.Errorf("the command went on after its directory had failed: %s", output)
-	}
+	s.grange("lease", "snapshot", "create", "pad", "whole")
+	wantOutput(t, "gone<nil>")(s.inDirectory("pad", `rm -r data/sub; echo gone`))
+	s.grange("lease", "snapshot", "revert", "pad", "whole")
+	wantOutput(t, "same<nil>")(s.inDirectory("pad", `diff -r data.old data; echo same`))
+	wantOutput(t, "before-revert-")(s.Grange(t.Context(), "lease", "snapshot", "list", "pad"))
+	wantOutput(t, "add --dir")(s.run(nil, binary, "run", "pad", "--", "true"))
+
+	s.grange("bucket", "quota", "app-pad-old", "--size", "1MiB")
+	wantOutput(t, "No space left")(s.inDirectory("pad-old", `head -c 1000 /dev/zero 2>&1 >>data/note || true`))
+	wantOutput(t, "three<nil>")(s.inDirectory("pad-old", `rm -r data/sub; echo three >data/note; cat data/link`))
+	s.grange("lease", "remove", "pad-old", "--delete-data")
 }

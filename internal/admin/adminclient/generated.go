@@ -1361,6 +1361,36 @@ func (c *Client) RemoveLease(ctx context.Context, name string) error {
 	return errorOf(fetch(ctx, c, admin.OpRemoveLease, nil, name))
 }
 
+// DeleteLeaseData calls DELETE /v1/leases/{name}/data.
+// Erase the bucket of a removed lease, with its directory and snapshots.
+func (c *Client) DeleteLeaseData(ctx context.Context, name string) error {
+	return errorOf(fetch(ctx, c, admin.OpDeleteLeaseData, nil, name))
+}
+
+// LeaseSnapshots calls GET /v1/leases/{name}/snapshots.
+// List the snapshots of a lease's directory, oldest first.
+func (c *Client) LeaseSnapshots(ctx context.Context, name string) (admin.LeaseSnapshotList, error) {
+	return fetch(ctx, c, admin.OpLeaseSnapshots, nil, name)
+}
+
+// TakeLeaseSnapshot calls PUT /v1/leases/{name}/snapshots/{snapshot}.
+// Take a snapshot of a lease's directory. Without a holder, the request waits for the next start.
+func (c *Client) TakeLeaseSnapshot(ctx context.Context, name, snapshot string) (admin.Lease, error) {
+	return fetch(ctx, c, admin.OpTakeLeaseSnapshot, nil, name, snapshot)
+}
+
+// DeleteLeaseSnapshot calls DELETE /v1/leases/{name}/snapshots/{snapshot}.
+// Delete a snapshot. Without a holder, the request waits for the next start.
+func (c *Client) DeleteLeaseSnapshot(ctx context.Context, name, snapshot string) (admin.Lease, error) {
+	return fetch(ctx, c, admin.OpDeleteLeaseSnapshot, nil, name, snapshot)
+}
+
+// RevertToLeaseSnapshot calls POST /v1/leases/{name}/snapshots/{snapshot}/revert.
+// Restart a program with its directory as in a snapshot, after a snapshot of the present. Without a holder, the request waits for the next start.
+func (c *Client) RevertToLeaseSnapshot(ctx context.Context, name, snapshot string) (admin.Lease, error) {
+	return fetch(ctx, c, admin.OpRevertToLeaseSnapshot, nil, name, snapshot)
+}
+
 // PostgresClusters calls GET /v1/postgres.
 // List the PostgreSQL clusters with their members and backups. It also answers without a majority.
 func (c *Client) PostgresClusters(ctx context.Context) (admin.PostgresClusterList, error) {

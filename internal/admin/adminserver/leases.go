@@ -18,6 +18,11 @@ func (s *Server) toLease(status lease.Status) admin.Lease {
 	out := admin.Lease{
 		Name: status.Name, Bucket: lease.BucketName(status.Name), State: admin.LeaseUnheld,
 		Standbys: []admin.LeaseStandby{}, Failures: status.Failures, LastFailure: status.LastFailure,
+		SnapshotFailure: status.SnapshotFailure,
+	}
+	for _, request := range status.SnapshotRequests {
+		out.SnapshotRequests = append(out.SnapshotRequests,
+			admin.LeaseSnapshotRequest{Action: string(request.Action), Snapshot: request.Name})
 	}
 	if h := status.Holder; h != nil {
 		out.State = admin.LeaseRunning
@@ -99,4 +104,45 @@ func (s *Server) removeLease(r *http.Request) error {
 	}
 	s.auditLease(r, audit.LeaseRemoved)
 	return nil
+}
+
+func (s *Server) deleteLeaseData(r *http.Request) error {
+	name := r.PathValue("name")
+	if err := s.o.Leases.DeleteData(r.Context(), name); err != nil {
+		return err
+	}
+	s.writeAudit(r, audit.Entry{Action: audit.BucketDeleted, Name: lease.BucketName(name)})
+	return nil
+}
+
+func (s *Server) listLeaseSnapshots(r *http.Request) (admin.LeaseSnapshotList, error) {
+	all, err := s.o.Leases.Snapshots(r.Context(), r.PathValue("name"))
+	list := admin.LeaseSnapshotList{Snapshots: []admin.LeaseSnapshot{}}
+	for _, snapshot := range all {
+		list.Snapshots = append(list.Snapshots, admin.LeaseSnapshot{Name: snapshot.Name, Time: snapshot.Time})
+	}
+	return list, err
+}
+
+func (s *Server) takeLeaseSnapshot(r *http.Request) (admin.Lease, error) {
+	return s.requestSnapshot(r, lease.TakeSnapshot, audit.SnapshotRequested)
+}
+
+func (s *Server) deleteLeaseSnapshot(r *http.Request) (admin.Lease, error) {
+	return s.requestSnapshot(r, lease.DeleteSnapshot, audit.SnapshotDeletionRequested)
+}
+
+func (s *Server) revertToLeaseSnapshot(r *http.Request) (admin.Lease, error) {
+	return s.requestSnapshot(r, lease.RevertToSnapshot, audit.RevertRequested)
+}
+
+func (s *Server) requestSnapshot(
+	r *http.Request, action lease.SnapshotAction, audited audit.Action,
+) (admin.Lease, error) {
+	name, snapshot := r.PathValue("name"), r.PathValue("snapshot")
+	requested := func() { s.writeAudit(r, audit.Entry{Action: audited, Name: name, Detail: snapshot}) }
+	if err := s.o.Leases.RequestSnapshot(r.Context(), name, action, snapshot, requested); err != nil {
+		return admin.Lease{}, err
+	}
+	return s.getLease(r)
 }

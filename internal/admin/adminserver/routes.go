@@ -174,6 +174,11 @@ func (s *Server) routes() []route {
 		handleOut(admin.OpStopLease, s.stopLease),
 		handleOut(admin.OpStartLease, s.startLease),
 		handleEmpty(admin.OpRemoveLease, s.removeLease),
+		handleEmpty(admin.OpDeleteLeaseData, s.deleteLeaseData),
+		handleOut(admin.OpLeaseSnapshots, s.listLeaseSnapshots),
+		handleOut(admin.OpTakeLeaseSnapshot, s.takeLeaseSnapshot),
+		handleOut(admin.OpDeleteLeaseSnapshot, s.deleteLeaseSnapshot),
+		handleOut(admin.OpRevertToLeaseSnapshot, s.revertToLeaseSnapshot),
 
 		// PostgreSQL clusters
 		handleOut(admin.OpPostgresClusters, s.listPostgres),

@@ -31,6 +31,8 @@ type AcquireRequest struct {
 	// Runner is a random id, the same in all calls of one process.
 	Runner    string `json:"runner"`
 	TTLMillis int64  `json:"ttl_ms"`
+	// Directory says whether the runner mounts the lease's directory. It is nil for runners before format 6.
+	Directory *bool `json:"directory,omitempty"`
 }
 
 // AcquireResult is the answer to an AcquireRequest: a grant, or the reason to wait.
@@ -47,6 +49,10 @@ type HolderGrant struct {
 	Region          string `json:"region"`
 	AccessKeyID     string `json:"access_key_id"`
 	SecretAccessKey string `json:"secret_access_key"`
+	// DirectoryKeyID and DirectorySecret are the access key for the file system, which the program must not get. They
+	// are empty without a directory, and before format 6.
+	DirectoryKeyID  string `json:"directory_key_id,omitempty"`
+	DirectorySecret string `json:"directory_secret,omitempty"`
 }
 
 var runnerPattern = regexp.MustCompile(`^[A-Za-z0-9-]{1,64}$`)
@@ -90,6 +96,9 @@ func (s *Service) tryAcquire(ctx context.Context, name string, c AcquireRequest)
 	if err != nil {
 		return AcquireResult{}, err
 	}
+	if err := l.checkRunner(c); err != nil {
+		return AcquireResult{}, err
+	}
 	p, err := s.partition(ctx, name)
 	if err != nil {
 		return AcquireResult{}, err
@@ -107,7 +116,7 @@ func (s *Service) tryAcquire(ctx context.Context, name string, c AcquireRequest)
 	}
 	switch {
 	case l.Holder != nil && l.Holder.Runner == c.Runner:
-		return s.repeatGrant(l)
+		return s.holderGrant(ctx, l)
 	case l.Holder != nil:
 		return AcquireResult{Waiting: "the program runs in zone " + l.Holder.Zone}, s.acceptHandover(ctx, l, c)
 	}
@@ -135,7 +144,7 @@ func (s *Service) readOrCreate(ctx context.Context, name string) (*leaseState, e
 	if len(all) >= maxLeases {
 		return nil, refuse(phrase.Invalid, `there are %d leases already: see "grange lease remove"`, maxLeases)
 	}
-	if _, err := s.ensureBucket(ctx, l); err != nil {
+	if err := s.createBucket(ctx, l); err != nil {
 		return nil, err
 	}
 	if err := s.write(ctx, l); err != nil {
@@ -144,18 +153,18 @@ func (s *Service) readOrCreate(ctx context.Context, name string) (*leaseState, e
 	return s.readExisting(ctx, name)
 }
 
-// ensureBucket returns the lease's bucket, and creates it and its account if they are missing.
-func (s *Service) ensureBucket(ctx context.Context, l *leaseState) (*catalog.Bucket, error) {
+// createBucket creates the bucket of a new lease and its account, unless they exist.
+func (s *Service) createBucket(ctx context.Context, l *leaseState) error {
 	bucketName := BucketName(l.name)
 	account, err := l.view.AccountByName(AccountName(l.name))
 	if errors.Is(err, catalog.ErrNotFound) {
 		account, err = s.o.Catalog.CreateAccount(ctx, AccountName(l.name), "Data of grange run "+l.name)
 	}
 	if errors.Is(err, catalog.ErrExists) { // another node was first
-		return nil, fmt.Errorf("%w: %w", catalog.ErrConflict, err)
+		return fmt.Errorf("%w: %w", catalog.ErrConflict, err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("create the account of lease %s: %w", l.name, err)
+		return fmt.Errorf("create the account of lease %s: %w", l.name, err)
 	}
 	b, err := s.o.Store.Bucket(ctx, bucketName)
 	if errors.Is(err, store.ErrNoBucket) {
@@ -164,14 +173,13 @@ func (s *Service) ensureBucket(ctx context.Context, l *leaseState) (*catalog.Buc
 	}
 	switch {
 	case errors.Is(err, store.ErrBucketOwned): // another node was first
-		return nil, fmt.Errorf("%w: %w", catalog.ErrConflict, err)
+		return fmt.Errorf("%w: %w", catalog.ErrConflict, err)
 	case errors.Is(err, store.ErrBucketExists), err == nil && b.Account != account.ID:
-		return nil, refuse(phrase.Invalid, "the bucket %s belongs to another account than %s: choose another name",
-			bucketName, account.Name)
+		return errForeignBucket(l.name)
 	case err != nil:
-		return nil, fmt.Errorf("create the bucket of lease %s: %w", l.name, err)
+		return fmt.Errorf("create the bucket of lease %s: %w", l.name, err)
 	}
-	return b, nil
+	return nil
 }
 
 // expire takes the lease from its holder if this node has seen no renewal for the holder's TTL, or if another node has
@@ -190,6 +198,9 @@ func (s *Service) expire(ctx context.Context, l *leaseState, p db.Partition) (ex
 		if err := writeRenewal(ctx, p, &renewal{Token: holder.Token, Expired: true}, last.Revision); err != nil {
 			return false, err
 		}
+	}
+	if l.Stopped || l.Handover != nil && l.Handover.Runner != "" { // whoever waits must not take this for a clean stop
+		l.countFailure("the holder fell silent before it had stopped: its last unsynced changes may be lost")
 	}
 	if err := s.clearHolder(ctx, l); err != nil {
 		return false, err
@@ -235,12 +246,16 @@ func backoff(failures int) time.Duration {
 
 // grant makes the candidate the holder of a free lease: steps 2 and 3 in the package comment.
 func (s *Service) grant(ctx context.Context, l *leaseState, p db.Partition, c AcquireRequest) (AcquireResult, error) {
-	bucket, err := s.ensureBucket(ctx, l)
+	bucket, err := s.existingBucket(ctx, l)
 	if err != nil {
 		return AcquireResult{}, err
 	}
 	if err := s.o.Catalog.RaiseFences(ctx, l.view); err != nil {
 		return AcquireResult{}, fmt.Errorf("fence the former holder of lease %s: %w", l.name, err)
+	}
+	protect, err := s.prepareDirectory(ctx, l, bucket, c)
+	if err != nil {
+		return AcquireResult{}, err
 	}
 	last, err := readRenewal(ctx, p)
 	if err != nil {
@@ -261,20 +276,33 @@ func (s *Service) grant(ctx context.Context, l *leaseState, p db.Partition, c Ac
 		Runner: c.Runner, AccessKeyID: keyID, TTLMillis: c.TTLMillis,
 	}
 	atomically := s.o.Catalog.With(l.change()).With(lastToken.Change("", &tokenCounter{token}, counter.Revision))
-	_, _, err = atomically.ImportKey(ctx, keyID, secret, catalog.KeyOptions{
-		Name: "grange run " + l.name, Account: AccountName(l.name),
-		Scope: []catalog.Grant{{Bucket: bucket.ID, Rights: catalog.Read | catalog.Write}},
-	})
-	if err != nil {
+	if protect {
+		atomically = atomically.With(directories.Change(l.name, &directoryRecord{Since: l.Holder.Since}, 0))
+	}
+	if _, _, err := atomically.ImportKey(ctx, keyID, secret, keyOptions(l.name, bucket)); err != nil {
 		return AcquireResult{}, fmt.Errorf("grant lease %s: %w", l.name, err)
 	}
 	s.log.LogAttrs(ctx, slog.LevelInfo, "lease acquired", slog.String("lease", l.name), slog.Uint64("token", token))
 	_ = s.deleteHeartbeat(ctx, p, c.Runner) // if this fails, Monitor deletes it
-	return s.granted(l, secret), nil
+	l, err = s.read(ctx, l.name)
+	if err != nil {
+		return AcquireResult{}, err
+	}
+	if !l.heldWith(token) {
+		return AcquireResult{}, fmt.Errorf("grant lease %s: %w", l.name, catalog.ErrConflict)
+	}
+	return s.holderGrant(ctx, l)
 }
 
-// repeatGrant answers a holder that did not receive its grant.
-func (s *Service) repeatGrant(l *leaseState) (AcquireResult, error) {
+func keyOptions(name string, bucket *catalog.Bucket) catalog.KeyOptions {
+	return catalog.KeyOptions{
+		Name: "grange run " + name, Account: AccountName(name),
+		Scope: []catalog.Grant{{Bucket: bucket.ID, Rights: catalog.Read | catalog.Write}},
+	}
+}
+
+// holderGrant answers the holder, also one that asks again because it did not receive its grant.
+func (s *Service) holderGrant(ctx context.Context, l *leaseState) (AcquireResult, error) {
 	key, err := l.view.AccessKey(l.Holder.AccessKeyID)
 	if errors.Is(err, catalog.ErrNotFound) {
 		return AcquireResult{Waiting: "the access key of the lease was deleted"}, nil
@@ -282,14 +310,14 @@ func (s *Service) repeatGrant(l *leaseState) (AcquireResult, error) {
 	if err != nil {
 		return AcquireResult{}, fmt.Errorf("read the access key of lease %s: %w", l.name, err)
 	}
-	return s.granted(l, key.Secret), nil
-}
-
-func (s *Service) granted(l *leaseState, secret string) AcquireResult {
-	return AcquireResult{Grant: &HolderGrant{
+	g := &HolderGrant{
 		Token: l.Holder.Token, Zone: l.Holder.Zone, Bucket: BucketName(l.name), Region: s.o.Region,
-		AccessKeyID: l.Holder.AccessKeyID, SecretAccessKey: secret,
-	}}
+		AccessKeyID: key.ID, SecretAccessKey: key.Secret,
+	}
+	if err := s.addDirectoryKey(ctx, l, g); err != nil {
+		return AcquireResult{}, err
+	}
+	return AcquireResult{Grant: g}, nil
 }
 
 // writeHeartbeat lists a runner as a standby, unless this node has done so within heartbeatInterval.

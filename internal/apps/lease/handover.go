@@ -14,7 +14,7 @@ const (
 	// acceptTimeout is how long a hand-over waits for a standby to accept.
 	acceptTimeout = 10 * time.Second
 	// maxWait is how long an operator's call waits for the program to stop and start.
-	maxWait      = 100 * time.Second
+	maxWait      = 5 * time.Minute
 	pollInterval = 200 * time.Millisecond
 )
 
@@ -89,7 +89,8 @@ func (s *Service) acceptHandover(ctx context.Context, l *leaseState, c AcquireRe
 // checkAccepted withdraws a request that no standby has accepted in time, and fails once the request is gone.
 func (s *Service) checkAccepted(ctx context.Context, l *leaseState, id string, waited time.Duration) error {
 	if l.Handover == nil || l.Handover.ID != id {
-		return refuse(phrase.InUse, "the hand-over was withdrawn: %s stays in zone %s", l.name, l.Holder.Zone)
+		return refuse(phrase.InUse, "the hand-over was withdrawn, or the holder could not store its changes: "+
+			"%s stays in zone %s", l.name, l.Holder.Zone)
 	}
 	if l.Handover.Runner != "" || waited < acceptTimeout {
 		return nil

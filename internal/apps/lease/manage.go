@@ -3,13 +3,16 @@ package lease
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
 
+	"grange/internal/cluster/catalog"
 	"grange/internal/lib/panics"
 	"grange/internal/lib/phrase"
+	"grange/internal/store"
 	"grange/internal/store/db"
 )
 
@@ -25,6 +28,9 @@ type Status struct {
 	// Failures counts the holders in a row whose command ended by itself, and LastFailure tells how the last one did.
 	Failures    int
 	LastFailure string
+	// SnapshotRequests wait for a holder. SnapshotFailure tells why the last one failed, if it did.
+	SnapshotRequests []SnapshotRequest
+	SnapshotFailure  string
 }
 
 // Failing reports whether the program keeps ending by itself.
@@ -69,6 +75,10 @@ func (s *Service) List(ctx context.Context) ([]Status, error) {
 
 func (s *Service) status(ctx context.Context, name string, r *record) (Status, error) {
 	status := Status{Name: name, Holder: r.Holder, Stopped: r.Stopped, Failures: r.Failures, LastFailure: r.LastFailure}
+	status.SnapshotRequests = r.SnapshotRequests
+	if r.SnapshotFailure != nil {
+		status.SnapshotFailure = r.SnapshotFailure.Failure
+	}
 	p, err := s.partition(ctx, name)
 	if err != nil {
 		return status, err
@@ -88,7 +98,9 @@ func (s *Service) status(ctx context.Context, name string, r *record) (Status, e
 // Stop makes a program run nowhere until Start is called, and waits until the holder has released the lease. requested
 // is called once that wish is stored.
 func (s *Service) Stop(ctx context.Context, name string, requested func()) error {
+	var failures int
 	err := s.update(ctx, name, func(l *leaseState) error {
+		failures = l.Failures
 		l.Stopped = true
 		l.Handover = nil
 		return nil
@@ -100,6 +112,9 @@ func (s *Service) Stop(ctx context.Context, name string, requested func()) error
 	return s.await(ctx, name, func(l *leaseState) (bool, error) {
 		if !l.Stopped {
 			return false, refuse(phrase.InUse, "%s was started again meanwhile", name)
+		}
+		if l.Failures > failures {
+			return false, refuse(phrase.InUse, "%s is stopped, but failed meanwhile: %s", name, l.LastFailure)
 		}
 		return l.Holder == nil, nil
 	})
@@ -120,9 +135,13 @@ func (r *record) forgetFailures() {
 	r.FailedNode = ""
 }
 
-// Remove deletes a lease that has no runners. Its bucket and account stay.
+// Remove deletes a lease that has no runners. Its bucket and account stay, and the store no longer protects them.
 func (s *Service) Remove(ctx context.Context, name string) error {
-	err := s.update(ctx, name, func(l *leaseState) error {
+	err := db.Retry(ctx, func() error {
+		l, err := s.readExisting(ctx, name)
+		if err != nil {
+			return err
+		}
 		status, err := s.status(ctx, name, l.record)
 		if err != nil {
 			return err
@@ -130,7 +149,12 @@ func (s *Service) Remove(ctx context.Context, name string) error {
 		if status.Holder != nil || len(status.Standbys) > 0 {
 			return refuse(phrase.InUse, `%s has a holder or a standby: end "grange run %[1]s" on every site first`, name)
 		}
-		l.record = nil
+		var removal catalog.Batch
+		removal.Set(records.Change(name, nil, l.revision))
+		removal.Set(directories.Overwrite(name, nil))
+		if _, err := s.o.Catalog.Change(ctx, &removal); err != nil {
+			return fmt.Errorf("remove lease %s: %w", name, err)
+		}
 		return nil
 	})
 	if err != nil {
@@ -141,6 +165,28 @@ func (s *Service) Remove(ctx context.Context, name string) error {
 		return err
 	}
 	return s.deleteRenewal(ctx, p)
+}
+
+// DeleteData erases the bucket of a removed lease, with the directory and its snapshots. It may be repeated.
+func (s *Service) DeleteData(ctx context.Context, name string) error {
+	l, err := s.read(ctx, name)
+	if err != nil {
+		return err
+	}
+	if l.revision != 0 {
+		return refuse(phrase.InUse, `the lease %s still exists: see "grange lease remove"`, name)
+	}
+	if _, err := s.o.Store.Bucket(ctx, BucketName(name)); errors.Is(err, store.ErrNoBucket) {
+		return nil
+	}
+	b, err := s.existingBucket(ctx, l)
+	if err != nil {
+		return err
+	}
+	if err := s.o.Store.EraseBucket(ctx, b); err != nil {
+		return fmt.Errorf("erase the bucket of lease %s: %w", name, err)
+	}
+	return nil
 }
 
 // deleteRenewal deletes the last renewal of a removed lease, unless the lease has been created again.

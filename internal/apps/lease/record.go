@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strings"
 	"time"
 
 	"grange/internal/cluster/catalog"
@@ -35,6 +36,10 @@ type record struct {
 	Failures    int    `json:"failures,omitempty"`
 	LastFailure string `json:"last_failure,omitempty"`
 	FailedNode  string `json:"failed_node,omitempty"`
+	// SnapshotRequests wait for a holder, in order. SnapshotFailure is the last result if that was a failure. Both need
+	// format.Six.
+	SnapshotRequests []SnapshotRequest `json:"snapshot_requests,omitempty"`
+	SnapshotFailure  *SnapshotResult   `json:"snapshot_failure,omitempty"`
 }
 
 // handover is an operator's request to move the program. The holder is told to stop only once a standby has accepted.
@@ -73,7 +78,7 @@ type Standby struct {
 }
 
 var (
-	records   = db.Setting[record]{Prefix: catalog.LeaseSettings + "name/"}
+	records   = db.Setting[record]{Prefix: catalog.LeaseRecords}
 	lastToken = db.Setting[tokenCounter]{Prefix: catalog.LeaseSettings + "token"}
 
 	// These tables are in the lease's partition of the system bucket. A standby's key is its runner's id.
@@ -94,7 +99,7 @@ func ValidName(name string) error {
 }
 
 // BucketName is the name of the bucket that the holders of a lease may read and write.
-func BucketName(name string) string { return "app-" + name }
+func BucketName(name string) string { return catalog.LeaseBucketPrefix + name }
 
 // AccountName is the name of the account that owns the bucket. No person or group can have such a name.
 func AccountName(name string) string { return "app:" + name }
@@ -110,6 +115,15 @@ func HolderOf(v catalog.View, name string) (*Holder, error) {
 	}
 	return r.Holder, nil
 }
+
+// countFailure notes how the present holder has failed.
+func (r *record) countFailure(text string) {
+	r.Failures++
+	r.LastFailure = shorten(text)
+	r.FailedNode = r.Holder.Node
+}
+
+func shorten(text string) string { return strings.ToValidUTF8(text[:min(len(text), maxTextBytes)], "") }
 
 // refuse returns an error whose text is meant for the operator.
 func refuse(kind phrase.Kind, format string, args ...any) error {

@@ -2,9 +2,9 @@ package lease
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"log/slog"
-	"strings"
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/store/db"
@@ -15,6 +15,10 @@ type RenewalRequest struct {
 	Token uint64 `json:"token"`
 	// Started means that the command has been started.
 	Started bool `json:"started,omitempty"`
+	// Declined is a RenewalResult.Handover that the holder refuses, because it cannot store the program's changes.
+	Declined string `json:"declined,omitempty"`
+	// Snapshot answers a RenewalResult.Snapshot.
+	Snapshot *SnapshotResult `json:"snapshot,omitempty"`
 }
 
 // RenewalResult is the answer to a RenewalRequest.
@@ -24,6 +28,11 @@ type RenewalResult struct {
 	Held bool `json:"held"`
 	// Stop, if not empty, is why the holder should stop the program and release the lease.
 	Stop string `json:"stop,omitempty"`
+	// Handover identifies the hand-over that is the reason to stop, if it is one.
+	Handover string `json:"handover,omitempty"`
+	// Snapshot is the first request that waits for the holder.
+	Snapshot     *SnapshotRequest `json:"snapshot,omitempty"`
+	HealthChecks []HealthCheck    `json:"health_checks,omitempty"`
 }
 
 // ReleaseRequest says that a runner has stopped the program, or has stopped waiting.
@@ -31,17 +40,39 @@ type ReleaseRequest struct {
 	Runner string `json:"runner"`
 	// Token is that of the grant. 0 means that the runner is leaving, and gives up a grant that it did not receive, too.
 	Token uint64 `json:"token,omitempty"`
-	// Failure tells how the command ended, if it did so by itself.
+	// Failure tells how the command failed, if it did. After the first failure in a row, a runner that is not leaving
+	// gets the lease again; after further ones, another node does.
 	Failure string `json:"failure,omitempty"`
 }
 
 // Renew extends a lease.
 func (s *Service) Renew(ctx context.Context, name string, r RenewalRequest) (result RenewalResult, err error) {
+	if err := s.storeAnswers(ctx, name, r); err != nil {
+		return result, err
+	}
 	err = db.Retry(ctx, func() (err error) {
 		result, err = s.tryRenew(ctx, name, r)
 		return err
 	})
 	return result, err
+}
+
+// storeAnswers removes the requests of operators that a holder has answered.
+func (s *Service) storeAnswers(ctx context.Context, name string, r RenewalRequest) error {
+	if r.Declined == "" && r.Snapshot == nil {
+		return nil
+	}
+	return s.update(ctx, name, func(l *leaseState) error {
+		switch {
+		case !l.heldWith(r.Token):
+		case l.Handover != nil && l.Handover.ID == r.Declined:
+			l.Handover = nil
+			return nil
+		case r.Snapshot != nil:
+			return l.finishSnapshotRequest(r.Snapshot)
+		}
+		return db.SkipWrite
+	})
 }
 
 func (s *Service) tryRenew(ctx context.Context, name string, r RenewalRequest) (RenewalResult, error) {
@@ -67,21 +98,28 @@ func (s *Service) tryRenew(ctx context.Context, name string, r RenewalRequest) (
 			return RenewalResult{}, err
 		}
 	}
-	return RenewalResult{Held: true, Stop: l.reasonToStop()}, nil
+	return l.instructions(r.Started), nil
 }
 
-func (l *leaseState) reasonToStop() string {
-	switch {
-	case l.Stopped:
-		return "an operator stopped the program"
-	case l.Handover != nil && l.Handover.Runner != "":
-		return "an operator is handing the program over"
+// instructions are what a holder is told with a successful renewal.
+func (l *leaseState) instructions(started bool) RenewalResult {
+	result := RenewalResult{Held: true, HealthChecks: l.healthChecks()}
+	if len(l.SnapshotRequests) > 0 {
+		result.Snapshot = &l.SnapshotRequests[0]
 	}
 	key, err := l.view.AccessKey(l.Holder.AccessKeyID)
-	if errors.Is(err, catalog.ErrNotFound) || err == nil && key.Disabled {
-		return "the program's access key was revoked"
+	switch {
+	case l.Stopped:
+		result.Stop = "an operator stopped the program"
+	case errors.Is(err, catalog.ErrNotFound) || err == nil && key.Disabled:
+		result.Stop = "the program's access key was revoked"
+	case l.Handover != nil && l.Handover.Runner != "":
+		result.Stop = "an operator is handing the program over"
+		result.Handover = l.Handover.ID
+	case started && result.Snapshot != nil && result.Snapshot.Action == RevertToSnapshot:
+		result.Stop = "an operator is reverting the directory to a snapshot"
 	}
-	return ""
+	return result
 }
 
 // Release frees a lease at once, and deletes its access key. The runner must have stopped the program. Release may be
@@ -99,9 +137,10 @@ func (s *Service) Release(ctx context.Context, name string, r ReleaseRequest) er
 			return nil
 		}
 		if r.Failure != "" {
-			l.Failures++
-			l.LastFailure = strings.ToValidUTF8(r.Failure[:min(len(r.Failure), maxTextBytes)], "")
-			l.FailedNode = holder.Node
+			l.countFailure(r.Failure)
+		}
+		if r.Failure != "" && r.Token != 0 && l.Failures == 1 && l.Handover == nil {
+			l.Handover = &handover{ID: rand.Text(), Runner: r.Runner} // to itself
 		}
 		if err := s.clearHolder(ctx, l); err != nil {
 			return err

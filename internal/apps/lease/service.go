@@ -134,6 +134,9 @@ func (s *Service) update(ctx context.Context, name string, change func(*leaseSta
 
 // clearHolder writes the record without its holder, and deletes the holder's access key in the same command.
 func (s *Service) clearHolder(ctx context.Context, l *leaseState) error {
+	if err := s.deleteDirectoryKey(ctx, l); err != nil {
+		return err
+	}
 	keyID := l.Holder.AccessKeyID
 	l.Holder = nil
 	err := s.o.Catalog.With(l.change()).DeleteKey(ctx, keyID)

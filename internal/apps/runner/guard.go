@@ -162,7 +162,9 @@ func (g *guard) terminate() {
 	g.killAt = now + g.StopTimeout
 	g.result.Stopped = g.pid != 0
 	if now < g.Deadlines.Kill {
-		signalAll(descendants(nil), syscall.SIGTERM)
+		processes := descendants(nil)
+		signalAll(processes, syscall.SIGTERM)
+		signalAll(slices.DeleteFunc(processes, func(p process) bool { return !p.suspended }), syscall.SIGCONT)
 	}
 }
 

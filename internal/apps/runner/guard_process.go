@@ -75,6 +75,10 @@ func (g *guardProcess) commandProcesses() []process {
 	return slices.DeleteFunc(descendants(g.spared), func(p process) bool { return p.pid == g.cmd.Process.Pid })
 }
 
+func (g *guardProcess) isCommandSuspended() bool {
+	return slices.ContainsFunc(g.commandProcesses(), func(p process) bool { return p.suspended })
+}
+
 // kill sends SIGKILL, and then interrupts what the processes may be waiting for. The guard's own end needs none of it.
 func (g *guardProcess) kill(processes []process) {
 	signalAll(processes, syscall.SIGKILL)

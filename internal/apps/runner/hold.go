@@ -6,14 +6,19 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"syscall"
 	"time"
 
 	"grange/internal/apps/lease"
+	"grange/internal/lib/panics"
 )
 
 // guardGrace is how long after SIGKILL the runner waits for the guard's report.
 const guardGrace = 500 * time.Millisecond
+
+// unhealthyDetachTime replaces MaxDetachTime after failed probes, whose cause may be that nothing can be stored here.
+const unhealthyDetachTime = 10 * time.Second
 
 // outcome is how one tenure ended.
 type outcome struct {
@@ -21,6 +26,8 @@ type outcome struct {
 	failure string
 	// err is what Run returns if it ends now.
 	err error
+	// restart means that the runner stays a standby in spite of the failure.
+	restart bool
 }
 
 func failed(err error) outcome { return outcome{failure: err.Error(), err: err} }
@@ -41,6 +48,10 @@ func (r *runner) hold(ctx context.Context, granted *lease.HolderGrant) outcome {
 	if err != nil {
 		return failed(err)
 	}
+	t.answerWaitingRequests(t.wanted, grant) //nolint:contextcheck // derived from ctx
+	if t.wanted.Err() != nil {
+		return outcome{}
+	}
 	attachment, err := r.attach(t.wanted, grant) //nolint:contextcheck // derived from ctx
 	if err != nil && (t.wanted.Err() != nil || t.overdue()) {
 		return outcome{}
@@ -54,12 +65,33 @@ func (r *runner) hold(ctx context.Context, granted *lease.HolderGrant) outcome {
 		result.failure = ""
 	}
 	if attachment.Detach != nil {
-		if errors.Is(result.err, errUnkillable) {
-			t.giveUp(errUnkillable)
-		}
-		detachCtx, cancel := context.WithTimeout(t.held, r.StopTimeout)
-		defer cancel()
-		result.err = errors.Join(result.err, attachment.Detach(detachCtx, t.held.Err() == nil)) //nolint:contextcheck // same
+		return t.detach(attachment, result) //nolint:contextcheck // it outlasts ctx
+	}
+	return result
+}
+
+// detach lets the attachment store the command's last changes, and adds a loss of them to the outcome.
+func (t *tenure) detach(attachment *Attachment, result outcome) outcome {
+	if errors.Is(result.err, errUnkillable) {
+		t.giveUp(errUnkillable)
+	}
+	timeout := MaxDetachTime
+	if _, ok := errors.AsType[*unhealthyError](result.err); ok {
+		timeout = unhealthyDetachTime
+	}
+	ctx, cancel := context.WithTimeout(t.held, timeout)
+	defer cancel()
+	err := attachment.Detach(ctx, t.held.Err() == nil)
+	if err == nil {
+		return result
+	}
+	if _, ok := errors.AsType[*ExitError](result.err); ok { // its code would hide the loss
+		result.err = errors.New(result.err.Error())
+	}
+	result.err = errors.Join(result.err, err)
+	if t.held.Err() == nil {
+		result.failure = cmp.Or(result.failure, err.Error())
+		result.restart = false
 	}
 	return result
 }
@@ -72,6 +104,7 @@ func (r *runner) completeGrant(g *lease.HolderGrant) (Grant, error) {
 	return Grant{
 		Name: r.Name, Zone: g.Zone, Bucket: g.Bucket, AccessKeyID: g.AccessKeyID, SecretAccessKey: g.SecretAccessKey,
 		Region: g.Region, S3Endpoint: endpoint, Token: g.Token, UID: r.user.uid, GID: r.user.gid,
+		DirectoryKeyID: g.DirectoryKeyID, DirectorySecret: g.DirectorySecret,
 	}, nil
 }
 
@@ -100,6 +133,8 @@ func (r *runner) runCommand(t *tenure, grant Grant, attachment *Attachment) outc
 		return failed(err)
 	}
 	w := commandWatch{tenure: t, guard: guard, stop: t.wanted.Done(), broken: attachment.Failed}
+	endHelpers := w.startHelpers(attachment)
+	defer endHelpers()
 	report := w.await()
 	if err := guard.close(); err != nil {
 		return failed(err)
@@ -107,6 +142,9 @@ func (r *runner) runCommand(t *tenure, grant Grant, attachment *Attachment) outc
 	r.log.LogAttrs(t.held, slog.LevelInfo, "command ended", slog.String("result", report.Reason))
 	if w.failure != nil {
 		return failed(w.failure)
+	}
+	if w.unhealthy != nil {
+		return outcome{failure: w.unhealthy.Error(), err: w.unhealthy, restart: w.unhealthy.wasHealthy}
 	}
 	var result outcome
 	if !report.Stopped {
@@ -126,6 +164,45 @@ type commandWatch struct {
 	broken  <-chan error
 	failure error         // of the attachment
 	killAt  time.Duration // when the stop timeout ends; 0 until the stop has been ordered
+
+	verdict   chan *unhealthyError // of the health monitor
+	unhealthy *unhealthyError      // set if that was the reason to stop
+}
+
+// startHelpers starts what runs beside the command until it is to stop, and returns a function that ends it.
+func (w *commandWatch) startHelpers(a *Attachment) (end func()) {
+	ctx, cancel := context.WithCancel(w.wanted)
+	var helpers sync.WaitGroup
+	start := func(helper func()) {
+		helpers.Go(func() {
+			if err := panics.Do("runner", func() error { helper(); return nil }); err != nil {
+				w.windDown(err)
+			}
+		})
+	}
+	monitor := healthMonitor{
+		probe: a.Probe, startTimeout: w.r.startTimeout(a), healthy: a.Healthy,
+		suspended: w.guard.isCommandSuspended,
+	}
+	if a.Probe == nil && w.r.ProbeRoutes {
+		routes := &routeProbe{current: func() []lease.HealthCheck { return w.latest.Load().HealthChecks }}
+		monitor.probe = routes.probe
+	}
+	w.verdict = make(chan *unhealthyError, 1)
+	if monitor.probe != nil {
+		start(func() { w.verdict <- monitor.run(ctx) })
+	}
+	if a.Snapshot != nil {
+		start(func() { w.serveSnapshotRequests(ctx, a.Snapshot) })
+	}
+	if a.Sync != nil {
+		w.drainsFirst.Store(true)
+		start(func() { w.serveHandovers(ctx, a.Sync) })
+	}
+	return func() {
+		cancel()
+		helpers.Wait()
+	}
 }
 
 // await returns the guard's last report, or makes one up if the guard has died or is late.
@@ -162,6 +239,11 @@ func (w *commandWatch) await() guardReport {
 			w.failure = cmp.Or(err, errors.New("what was attached to the command has ended"))
 			w.orderStop(0)
 			w.guard.kill(w.guard.commandProcesses())
+		case w.unhealthy = <-w.verdict:
+			if w.unhealthy != nil {
+				w.orderStop(min(w.r.StopTimeout, unhealthyStopTimeout))
+				w.windDown(w.unhealthy)
+			}
 		case <-w.stop:
 			w.stop = nil
 			w.orderStop(w.r.StopTimeout)

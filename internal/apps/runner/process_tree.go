@@ -12,6 +12,7 @@ import (
 type process struct {
 	pid, parent int
 	zombie      bool
+	suspended   bool // by SIGSTOP or the like
 }
 
 // descendants lists the processes below this one, parents first, without the spared ones and what is below them.
@@ -45,7 +46,8 @@ func readProcess(name string) (p process, ok bool) {
 		return p, false
 	}
 	parent, err := strconv.Atoi(string(fields[1]))
-	return process{pid: pid, parent: parent, zombie: string(fields[0]) == "Z"}, err == nil
+	state := string(fields[0])
+	return process{pid: pid, parent: parent, zombie: state == "Z", suspended: state == "T"}, err == nil
 }
 
 func signalAll(processes []process, signal syscall.Signal) {

@@ -18,6 +18,10 @@ import (
 // DefaultStopTimeout is the default of Options.StopTimeout.
 const DefaultStopTimeout = 30 * time.Second
 
+// MaxDetachTime is how long Attachment.Detach may take to store the command's last changes. A systemd unit's
+// TimeoutStopSec must be longer than this and StopTimeout together.
+const MaxDetachTime = 15 * time.Minute
+
 const (
 	pollInterval  = 500 * time.Millisecond // of a standby
 	retryInterval = 250 * time.Millisecond // of a failed renewal or release
@@ -55,6 +59,13 @@ type Options struct {
 	// Attach, if set, prepares what the command needs, after each acquisition. Its context ends when it returns, or
 	// earlier if the command is no longer wanted.
 	Attach func(context.Context, Grant) (*Attachment, error)
+	// Directory must be set if Attach mounts the lease's directory, and only then. It carries out an operator's request
+	// before Attach is called.
+	Directory func(context.Context, Grant, lease.SnapshotRequest) error
+	// ProbeRoutes makes the health checks of the lease's routes the probe of a command whose Attachment has none.
+	ProbeRoutes bool
+	// StartTimeout is the default of Attachment.StartTimeout.
+	StartTimeout time.Duration
 	// Signals are passed on to the command's main process, and dropped while there is none.
 	Signals <-chan os.Signal
 	Logger  *slog.Logger
@@ -66,6 +77,8 @@ type Grant struct {
 	AccessKeyID, SecretAccessKey string
 	Region, S3Endpoint           string
 	Token                        uint64
+	// DirectoryKeyID and DirectorySecret are as in lease.HolderGrant.
+	DirectoryKeyID, DirectorySecret string
 	// UID and GID are those of the command.
 	UID, GID int
 }
@@ -80,8 +93,24 @@ type Attachment struct {
 	// block.
 	Interrupt func()
 	// Detach is called after the command's processes are gone, and before the lease is released. If held is false, the
-	// lease is lost and nothing can be written any more. The context ends with the lease, or after StopTimeout.
+	// lease is lost and nothing can be written any more. The context ends with the lease, or after
+	// MaxDetachTime. An error while the lease is held counts as a failure of the program.
 	Detach func(ctx context.Context, held bool) error
+	// Sync stores the command's changes so far. A hand-over calls it before it stops the command, and is declined if it
+	// fails.
+	Sync func(context.Context) error
+	// Snapshot takes or deletes a snapshot for an operator, while the command runs.
+	Snapshot func(context.Context, lease.SnapshotRequest) error
+
+	// Probe checks that the command works. It is called every few seconds, and more often at the start. After 55 s of
+	// failures the command is stopped, which counts as a failure of the program. Run then goes on: the first time, it
+	// restarts the command here, and after that another site tries first.
+	Probe func(context.Context) error
+	// StartTimeout is how long the command may take to pass its first probe. Then it is stopped, and Run returns the
+	// failure.
+	StartTimeout time.Duration
+	// Healthy is called once, after the first passed probe. Probes and Detach wait until it has returned.
+	Healthy func()
 }
 
 // ExitError reports a command that did not end well.
@@ -100,11 +129,13 @@ type runner struct {
 	candidate lease.AcquireRequest
 	path      string // of the command
 	user      commandUser
+	// lastHang is set while the runner restarts a command that has failed its probes.
+	lastHang *unhealthyError
 }
 
 // Run waits for the lease, runs the command while it holds it, and waits again when the lease has moved. It returns,
-// with the lease released, when the command ends by itself or ctx ends. A process may call Run only once at a time, and
-// its main function must handle [IsGuard].
+// with the lease released, when the command ends by itself or never passes a probe, or when ctx ends. A process may call
+// Run only once at a time, and its main function must handle [IsGuard].
 func Run(ctx context.Context, o Options) error {
 	r, err := newRunner(o)
 	if err != nil {
@@ -123,14 +154,15 @@ func Run(ctx context.Context, o Options) error {
 		if errors.Is(result.err, errUnkillable) { // the lease has to expire
 			return result.err
 		}
-		if result.failure != "" || ctx.Err() != nil {
+		if result.failure != "" && !result.restart || ctx.Err() != nil {
 			r.leave(ctx, result.failure, callTimeout)
 			return result.err
 		}
 		if result.err != nil {
 			r.log.LogAttrs(ctx, slog.LevelWarn, "command did not stop cleanly", slog.Any("error", result.err))
 		}
-		r.release(ctx, lease.ReleaseRequest{Runner: r.candidate.Runner, Token: grant.Token})
+		r.lastHang, _ = errors.AsType[*unhealthyError](result.err)
+		r.release(ctx, lease.ReleaseRequest{Runner: r.candidate.Runner, Token: grant.Token, Failure: result.failure})
 	}
 }
 
@@ -145,6 +177,7 @@ func newRunner(o Options) (*runner, error) {
 	o.TTL = cmp.Or(o.TTL, lease.DefaultTTL)
 	o.StopTimeout = cmp.Or(o.StopTimeout, DefaultStopTimeout)
 	r := &runner{Options: o, candidate: lease.AcquireRequest{Runner: rand.Text(), TTLMillis: o.TTL.Milliseconds()}}
+	r.candidate.Directory = new(o.Directory != nil)
 	r.log = cmp.Or(o.Logger, slog.New(slog.DiscardHandler)).With(slog.String("lease", o.Name))
 	if err := cmp.Or(lease.ValidName(o.Name), r.candidate.Validate(), becomeSubreaper()); err != nil {
 		return nil, err
@@ -181,6 +214,7 @@ func (r *runner) awaitGrant(ctx context.Context) (*lease.HolderGrant, error) {
 		case a.Grant != nil:
 			return a.Grant, nil
 		}
+		r.lastHang = nil // it is no restart any more
 		if a.Waiting != logged {
 			r.log.LogAttrs(ctx, level, "waiting as a standby", slog.String("reason", a.Waiting))
 			logged = a.Waiting

@@ -54,7 +54,7 @@ func (f *fileLeases) Acquire(context.Context, string, lease.AcquireRequest) (lea
 	return lease.AcquireResult{Grant: grant}, nil
 }
 
-func (f *fileLeases) Renew(context.Context, string, lease.RenewalRequest) (lease.RenewalResult, error) {
+func (f *fileLeases) Renew(_ context.Context, _ string, r lease.RenewalRequest) (lease.RenewalResult, error) {
 	for exists("hang") { // and the context does not help
 		time.Sleep(10 * time.Millisecond)
 	}
@@ -64,8 +64,16 @@ func (f *fileLeases) Renew(context.Context, string, lease.RenewalRequest) (lease
 		return lease.RenewalResult{}, errors.New("node is down")
 	case exists("lost"):
 		return lease.RenewalResult{}, nil
+	case r.Declined == "h":
+		fmt.Println("declined", os.Remove("handover"))
 	case exists("handover"):
-		return lease.RenewalResult{Held: true, Stop: "hand-over"}, nil
+		return lease.RenewalResult{Held: true, Stop: "hand-over", Handover: "h"}, nil
+	case r.Snapshot != nil:
+		fmt.Println("answered", r.Snapshot.ID, os.Remove(r.Snapshot.ID))
+	case exists("revert"):
+		return lease.RenewalResult{Held: true, Snapshot: &lease.SnapshotRequest{ID: "revert", Action: "revert"}}, nil
+	case exists("take"):
+		return lease.RenewalResult{Held: true, Snapshot: &lease.SnapshotRequest{ID: "take", Action: "take"}}, nil
 	}
 	fmt.Println("renewed")
 	return lease.RenewalResult{Held: true}, nil
@@ -73,6 +81,14 @@ func (f *fileLeases) Renew(context.Context, string, lease.RenewalRequest) (lease
 
 func (f *fileLeases) Release(_ context.Context, _ string, r lease.ReleaseRequest) error {
 	fmt.Printf("released with %d processes: %s\n", len(descendants(nil)), r.Failure)
+	return nil
+}
+
+// failIf fails with the name of a file if that exists.
+func failIf(name string) error {
+	if exists(name) {
+		return errors.New(name)
+	}
 	return nil
 }
 
@@ -91,8 +107,14 @@ func attachByFiles(context.Context, Grant) (*Attachment, error) {
 		Env: []string{"MOUNT=/here"}, Failed: broken, Interrupt: func() { fmt.Println("interrupted") },
 		Detach: func(_ context.Context, held bool) error {
 			fmt.Printf("detached with %d processes, held: %v\n", len(descendants(nil)), held)
+			return failIf("no-flush")
+		},
+		Sync: func(context.Context) error { return failIf("no-sync") },
+		Snapshot: func(_ context.Context, r lease.SnapshotRequest) error {
+			fmt.Println("mounted", r.Action)
 			return nil
 		},
+		Probe: func(context.Context) error { return failIf("ill") }, StartTimeout: time.Nanosecond,
 	}, nil
 }
 
@@ -106,6 +128,10 @@ func actAsRunner(script string) int {
 	err := Run(ctx, Options{
 		Leases: &fileLeases{}, Name: "pads", Command: []string{"sh", "-c", script}, Environ: os.Environ(),
 		TTL: ttl, StopTimeout: stopTimeout, User: os.Getenv("AS"), Signals: signals, Attach: attachByFiles,
+		Directory: func(_ context.Context, _ Grant, r lease.SnapshotRequest) error {
+			fmt.Println("unmounted", r.Action)
+			return nil
+		},
 		S3Endpoint: func() (string, error) { return "http://127.0.0.1:3900", nil },
 	})
 	if ended, ok := errors.AsType[*ExitError](err); ok {
@@ -413,6 +439,45 @@ var runnerCases = map[string]func(*testing.T){
 		s.expect("standby")
 		s.awaitCommandGone()
 		s.expectNotSeen("terminated")
+	},
+	"a command that never passes its probe is stopped, and Run returns": func(t *testing.T) {
+		s := startSite(t, `trap '' TERM; kill -STOP $$; sleep 600`, []string{"free", "ill"}, longTTL)
+		s.expect("released with 0 processes: health probe failed since the start: ill")
+		s.expectExit(1)
+	},
+	"a suspended command is continued to handle SIGTERM": func(t *testing.T) {
+		s := startHolder(t, polite, longTTL)
+		s.signal(syscall.SIGSTOP, s.command)
+		for p := (process{}); !p.suspended; time.Sleep(time.Millisecond) {
+			p, _ = readProcess(strconv.Itoa(s.command))
+		}
+		s.signal(syscall.SIGTERM, s.cmd.Process.Pid)
+		s.expect("terminated")
+	},
+	"a hand-over is declined if changes cannot be stored": func(t *testing.T) {
+		s := startHolder(t, polite, oftenTTL)
+		s.touch("no-sync")
+		s.touch("handover")
+		s.expect("declined")
+		s.expect("renewed")
+		s.expect("renewed")
+		s.expectNotSeen("terminated")
+	},
+	"a planned stop that loses changes is a failure": func(t *testing.T) {
+		s := startHolder(t, polite, longTTL)
+		s.touch("no-flush")
+		s.signal(syscall.SIGTERM, s.cmd.Process.Pid)
+		s.expect("released with 0 processes: no-flush")
+		s.expectExit(1)
+	},
+	"a revert is acknowledged before the command starts, and a snapshot is taken beside it": func(t *testing.T) {
+		s := startSite(t, polite, []string{"free", "revert"}, oftenTTL)
+		s.expect("unmounted revert")
+		s.expect("answered revert")
+		s.expect("ready")
+		s.touch("take")
+		s.expect("mounted take")
+		s.expect("answered take")
 	},
 	"a failed attachment is a failure of the program": func(t *testing.T) {
 		s := startSite(t, "echo ran", []string{"free", "no-mount"}, longTTL)

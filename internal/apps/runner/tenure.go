@@ -40,6 +40,14 @@ type tenure struct {
 	started  atomic.Bool
 	renewNow chan struct{}
 	loops    sync.WaitGroup
+
+	// latest is the result of the last successful renewal.
+	latest atomic.Pointer[lease.RenewalResult]
+	// drainsFirst means that serveHandovers decides when a hand-over stops the command.
+	drainsFirst atomic.Bool
+	// declined and snapshotResult are answers that the renewals carry.
+	declined       atomic.Pointer[string]
+	snapshotResult atomic.Pointer[lease.SnapshotResult]
 }
 
 // beginTenure starts renewing. When ctx ends, so does wanted; renewals go on until end is called.
@@ -115,7 +123,12 @@ func (t *tenure) renew() error {
 	ctx, cancel := context.WithTimeout(t.held, t.r.TTL/3)
 	defer cancel()
 	sent := bootTime()
-	result, err := t.r.Leases.Renew(ctx, t.r.Name, lease.RenewalRequest{Token: t.token, Started: t.started.Load()})
+	request := lease.RenewalRequest{Token: t.token, Started: t.started.Load(), Snapshot: t.snapshotResult.Load()}
+	declined := t.declined.Load()
+	if declined != nil {
+		request.Declined = *declined
+	}
+	result, err := t.r.Leases.Renew(ctx, t.r.Name, request)
 	if err != nil {
 		return err
 	}
@@ -123,9 +136,10 @@ func (t *tenure) renew() error {
 		t.giveUp(errLeaseLost)
 		return nil
 	}
-	if result.Stop != "" {
+	if result.Stop != "" && (result.Handover == "" || !t.drainsFirst.Load()) {
 		t.windDown(errors.New(result.Stop))
 	}
+	t.latest.Store(&result)
 	t.renewedAt.Store(int64(sent))
 	notify(t.renewed)
 	return nil

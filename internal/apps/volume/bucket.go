@@ -11,8 +11,10 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"strconv"
 	"time"
 
+	"grange/internal/cluster/catalog"
 	"grange/internal/lib/redact"
 	"grange/internal/netx/s3sign"
 )
@@ -29,6 +31,11 @@ type objectStore interface {
 	remove(ctx context.Context, key string) error
 	// list returns the size of each object under prefix.
 	list(ctx context.Context, prefix string) (map[string]int64, error)
+	// isProtected reports whether the store protects the directory, which it does from cluster format 6 on. Only then may
+	// snapshots and copies be stored, which earlier runners refuse.
+	isProtected() bool
+	// free returns how many bytes the quota leaves, or unlimited if the volume need not enforce one.
+	free(ctx context.Context) (int64, error)
 }
 
 // Bucket says where a volume is stored, and with which access key.
@@ -68,11 +75,12 @@ func newS3Bucket(b Bucket, log *slog.Logger) (*s3Bucket, error) {
 }
 
 type s3Request struct {
-	method, key string
-	query       url.Values
-	header      http.Header
-	body        []byte
-	maxResponse int64 // bytes
+	method, key    string
+	query          url.Values
+	header         http.Header
+	body           []byte
+	maxResponse    int64       // bytes
+	responseHeader http.Header // if not nil, it receives the header of a successful response
 }
 
 type s3Error struct {
@@ -156,6 +164,9 @@ func (b *s3Bucket) attempt(ctx context.Context, r s3Request) ([]byte, error) {
 		_ = xml.NewDecoder(io.LimitReader(response.Body, maxErrorBytes)).Decode(refusal) // the status alone will do
 		return nil, refusal
 	}
+	if r.responseHeader != nil {
+		maps.Copy(r.responseHeader, response.Header)
+	}
 	if response.ContentLength >= 0 && response.ContentLength <= r.maxResponse {
 		body := make([]byte, response.ContentLength)
 		_, err := io.ReadFull(response.Body, body)
@@ -188,6 +199,23 @@ func (b *s3Bucket) read(ctx context.Context, key string, offset, length int64) (
 		return nil, fmt.Errorf("%w: %s/%s", errNoObject, b.Name, key)
 	}
 	return data, err
+}
+
+func (b *s3Bucket) isProtected() bool { return catalog.IsDirectoryKey(b.AccessKeyID) }
+
+func (b *s3Bucket) free(ctx context.Context) (int64, error) {
+	if !b.isProtected() {
+		return unlimited, nil
+	}
+	header := http.Header{}
+	if _, err := b.do(ctx, s3Request{method: http.MethodHead, responseHeader: header}); err != nil {
+		return 0, err
+	}
+	free := header.Get("X-Grange-Free-Bytes")
+	if free == "" {
+		return unlimited, nil
+	}
+	return strconv.ParseInt(free, 10, 64)
 }
 
 func (b *s3Bucket) remove(ctx context.Context, key string) error {

@@ -11,5 +11,7 @@
 //
 // The store fences a former holder by refusing its access key. As a second defence no object is ever overwritten, and
 // a holder that finds its next segment taken stops. An object is deleted only after a stored checkpoint has ceased to
-// refer to it. docs/formats/directories.md describes the bytes.
+// refer to it, and no snapshot does. A snapshot is a checkpoint with a name.
+//
+// docs/formats/directories.md describes the bytes.
 package volume

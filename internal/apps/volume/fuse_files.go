@@ -16,8 +16,10 @@ const (
 	// kernelCacheTime is how long the kernel trusts names and attributes. Nothing changes them behind its back.
 	kernelCacheTime = time.Hour
 	blockBytes      = 4096
-	// freeBytes is the free space that statfs reports. The real limits are the bucket's quota and the cluster's disks.
+	// freeBytes is the free space that statfs reports without a quota. The real limit is then the cluster's disks.
 	freeBytes = 1 << 40
+	// writingHandle is the handle of each file that is open for writing. Other handles are 0.
+	writingHandle = 1
 )
 
 // fileServer answers the kernel's requests from a volume.
@@ -31,6 +33,8 @@ type fileServer struct {
 	owner  fuse.Owner
 	// syncAll makes each change wait until it is stored.
 	syncAll bool
+	// syncOnClose makes the close of a written file wait until it is stored.
+	syncOnClose bool
 	// reads ends the reads that wait for the store.
 	reads context.Context
 
@@ -42,8 +46,9 @@ type fileServer struct {
 func newFileServer(reads context.Context, v *logVolume, o MountOptions) *fileServer {
 	return &fileServer{
 		RawFileSystem: fuse.NewDefaultRawFileSystem(), volume: v, reads: reads, syncAll: o.SyncAll,
-		owner:    fuse.Owner{Uid: uint32(o.UID), Gid: uint32(o.GID)},
-		listings: map[uint64][]fuse.DirEntry{},
+		syncOnClose: o.SyncOnClose,
+		owner:       fuse.Owner{Uid: uint32(o.UID), Gid: uint32(o.GID)},
+		listings:    map[uint64][]fuse.DirEntry{},
 	}
 }
 
@@ -56,9 +61,19 @@ func (s *fileServer) view(number uint64, f func(*inode) fuse.Status) fuse.Status
 
 // change is view for an f that logs records.
 func (s *fileServer) change(number uint64, f func(*inode) fuse.Status) fuse.Status {
+	return s.grow(number, 0, f)
+}
+
+// grow is change for an f that takes about size bytes of the quota.
+func (s *fileServer) grow(number uint64, size int, f func(*inode) fuse.Status) fuse.Status {
 	s.volume.mu.Lock()
 	defer s.volume.mu.Unlock()
-	status := s.callLocked(s.volume.admitLocked(), number, f)
+	fits := size == 0 || s.volume.makeRoomLocked(int64(size))
+	admitted := s.volume.admitLocked()
+	if admitted && !fits {
+		return fuse.Status(syscall.ENOSPC)
+	}
+	status := s.callLocked(admitted, number, f)
 	if !status.Ok() {
 		return status
 	}
@@ -141,6 +156,7 @@ func (s *fileServer) SetAttr(_ <-chan struct{}, in *fuse.SetAttrIn, out *fuse.At
 				return fuse.Status(syscall.EFBIG)
 			}
 			attrs.mtime = attrs.ctime
+			s.noteWrittenLocked(n)
 			records = append(records, record{kind: recordResize, inode: n.number, size: size})
 		}
 		if mode, ok := in.GetMode(); ok {
@@ -168,11 +184,28 @@ func (s *fileServer) SetAttr(_ <-chan struct{}, in *fuse.SetAttrIn, out *fuse.At
 // Open keeps the file's pages in the kernel's cache. An open file needs no state here.
 func (s *fileServer) Open(_ <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
 	out.OpenFlags = fuse.FOPEN_KEEP_CACHE
+	if in.Flags&syscall.O_ACCMODE != syscall.O_RDONLY {
+		out.Fh = writingHandle
+	}
 	return s.view(in.NodeId, func(*inode) fuse.Status { return fuse.OK })
 }
 
-// Flush tells the kernel not to report each close: closing a file does not sync it.
-func (s *fileServer) Flush(<-chan struct{}, *fuse.FlushIn) fuse.Status { return fuse.ENOSYS }
+// noteWrittenLocked comes just before a change of a file's content is logged.
+func (s *fileServer) noteWrittenLocked(n *inode) { n.written = s.volume.openSegmentLocked().number }
+
+// Flush is close. Without syncOnClose, it tells the kernel not to report any more.
+func (s *fileServer) Flush(_ <-chan struct{}, in *fuse.FlushIn) fuse.Status {
+	if !s.syncOnClose {
+		return fuse.ENOSYS
+	}
+	return s.view(in.NodeId, func(n *inode) fuse.Status {
+		if in.Fh != writingHandle || n.written == 0 {
+			return fuse.OK
+		}
+		n.synced = true
+		return s.syncIfLocked(n.written > s.volume.committed)
+	})
+}
 
 // Read is called for what the kernel has not cached.
 func (s *fileServer) Read(_ <-chan struct{}, in *fuse.ReadIn, buffer []byte) (fuse.ReadResult, fuse.Status) {
@@ -189,13 +222,14 @@ func (s *fileServer) Read(_ <-chan struct{}, in *fuse.ReadIn, buffer []byte) (fu
 
 // Write is called before each write returns: without the kernel's writeback cache, the log has the program's order.
 func (s *fileServer) Write(_ <-chan struct{}, in *fuse.WriteIn, data []byte) (uint32, fuse.Status) {
-	return uint32(len(data)), s.change(in.NodeId, func(n *inode) fuse.Status {
+	return uint32(len(data)), s.grow(in.NodeId, len(data), func(n *inode) fuse.Status {
 		switch {
 		case in.Offset > maxFileBytes-uint64(len(data)):
 			return fuse.Status(syscall.EFBIG)
 		case s.isFullLocked():
 			return fuse.Status(syscall.ENOSPC)
 		case len(data) > 0:
+			s.noteWrittenLocked(n)
 			s.volume.writeLocked(n.number, in.Offset, data)
 		}
 		return fuse.OK
@@ -223,18 +257,19 @@ func (s *fileServer) FsyncDir(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Sta
 	return s.Fsync(cancel, in)
 }
 
-// StatFs reports the size of the volume's objects, and how many more files fit into memory.
+// StatFs reports the size of the volume's objects, what the quota leaves, and how many more files fit into memory.
 func (s *fileServer) StatFs(_ <-chan struct{}, _ *fuse.InHeader, out *fuse.StatfsOut) fuse.Status {
 	return s.view(rootInode, func(*inode) fuse.Status {
-		var used int64
-		for _, size := range s.volume.objects {
-			used += size
-		}
 		tree := s.volume.tree
+		used := max(0, s.volume.storedBytes+int64(s.volume.pendingBytesLocked())-tree.freedBytes)
+		free := uint64(freeBytes)
+		if s.volume.quota.capacity != unlimited {
+			free = uint64(max(0, s.volume.quota.capacity-used))
+		}
 		freeMemory := max(0, s.volume.limits.maxTreeBytes-tree.memoryBytes)
 		freeFiles := uint64(freeMemory / (inodeBytes + entryBytes + extentBytes))
 		*out = fuse.StatfsOut{
-			Blocks: uint64(used+freeBytes) / blockBytes, Bfree: freeBytes / blockBytes, Bavail: freeBytes / blockBytes,
+			Blocks: (uint64(used) + free) / blockBytes, Bfree: free / blockBytes, Bavail: free / blockBytes,
 			Files: uint64(len(tree.inodes)) + freeFiles, Ffree: freeFiles,
 			Bsize: blockBytes, Frsize: blockBytes, NameLen: maxNameBytes,
 		}

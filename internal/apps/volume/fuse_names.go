@@ -64,7 +64,7 @@ func (s *fileServer) checkNewName(dir *inode, name string) fuse.Status {
 func (s *fileServer) create(
 	in *fuse.InHeader, name string, mode uint32, target string, out *fuse.EntryOut,
 ) fuse.Status {
-	return s.change(in.NodeId, func(dir *inode) fuse.Status {
+	return s.grow(in.NodeId, inodeBytes+len(name)+len(target), func(dir *inode) fuse.Status {
 		status := s.checkNewName(dir, name)
 		if !status.Ok() {
 			return status
@@ -81,10 +81,12 @@ func (s *fileServer) create(
 			}
 		}
 		number := s.volume.tree.lastInode + 1
+		segment := s.volume.openSegmentLocked().number
 		s.volume.changeLocked(
 			record{kind: recordInode, inode: number, attrs: attrs, name: target},
 			record{kind: recordLink, parent: dir.number, name: name, inode: number, time: now},
 		)
+		dir.entries[name].written = segment
 		s.fillEntry(dir.entries[name], out)
 		return fuse.OK
 	})
@@ -93,6 +95,7 @@ func (s *fileServer) create(
 // Create makes and opens a regular file.
 func (s *fileServer) Create(_ <-chan struct{}, in *fuse.CreateIn, name string, out *fuse.CreateOut) fuse.Status {
 	out.OpenFlags = fuse.FOPEN_KEEP_CACHE
+	out.Fh = writingHandle
 	return s.create(&in.InHeader, name, syscall.S_IFREG|in.Mode&0o7777, "", &out.EntryOut)
 }
 

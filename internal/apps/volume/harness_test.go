@@ -10,11 +10,14 @@ import (
 	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"grange/internal/apps/lease"
 )
 
 var discardLog = slog.New(slog.DiscardHandler)
@@ -23,7 +26,7 @@ var discardLog = slog.New(slog.DiscardHandler)
 var tinyLimits = volumeLimits{
 	commitDelay: time.Millisecond, maxLag: time.Minute, segmentBytes: 2000, maxPendingBytes: 8000,
 	packBytes: 4000, smallObjectBytes: 500, checkpointSegments: 8, cleanFreedBytes: 10000, cleanInterval: time.Hour,
-	maxTreeBytes: 1 << 30,
+	maxTreeBytes: 1 << 30, minPendingBytes: 4000,
 }
 
 func must(t testing.TB, err error) {
@@ -40,8 +43,35 @@ type memoryStore struct {
 	// changed, if set, gets a copy of the objects after each change.
 	changed func(map[string][]byte)
 
+	protected bool
+	// quota is the most bytes that the volume should store; 0: no limit.
+	quota atomic.Int64
+	// gets and fetched count the reads and their bytes.
+	gets, fetched atomic.Int64
+
 	mu      sync.Mutex
 	objects map[string][]byte
+}
+
+// newProtectedStore returns a bucket as a node of format 6 prepares it.
+func newProtectedStore() *memoryStore {
+	return &memoryStore{protected: true, objects: map[string][]byte{lease.NewDirectoryObject: nil}}
+}
+
+func (m *memoryStore) isProtected() bool { return m.protected }
+
+func (m *memoryStore) size() (bytes int64) {
+	for _, object := range m.clone().objects {
+		bytes += int64(len(object))
+	}
+	return bytes
+}
+
+func (m *memoryStore) free(context.Context) (int64, error) {
+	if m.quota.Load() == 0 {
+		return unlimited, nil
+	}
+	return m.quota.Load() - m.size(), nil
 }
 
 func newMemoryStore() *memoryStore { return &memoryStore{objects: map[string][]byte{}} }
@@ -79,6 +109,8 @@ func (m *memoryStore) read(ctx context.Context, key string, offset, length int64
 		}
 		size := int64(len(object))
 		data = object[min(offset, size):min(offset+length, size)]
+		m.gets.Add(1)
+		m.fetched.Add(int64(len(data)))
 		return nil
 	})
 	return data, err
@@ -105,7 +137,7 @@ func (m *memoryStore) list(_ context.Context, prefix string) (map[string]int64, 
 func (m *memoryStore) clone() *memoryStore {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return &memoryStore{objects: maps.Clone(m.objects)}
+	return &memoryStore{protected: m.protected, objects: maps.Clone(m.objects)}
 }
 
 func (m *memoryStore) has(folder string) bool {

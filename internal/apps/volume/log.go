@@ -10,7 +10,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
-	"golang.org/x/sync/singleflight"
 
 	"grange/internal/lib/lru"
 	"grange/internal/lib/panics"
@@ -24,9 +23,10 @@ type volumeLimits struct {
 	commitDelay time.Duration // how long a change waits for others to share its segment, unless it is synced
 	maxLag      time.Duration // changes wait while an uncommitted one is older than this
 
-	segmentBytes    int   // a segment is sealed at this size
-	maxPendingBytes int   // changes wait while this much is uncommitted
-	maxTreeBytes    int64 // the tree does not grow beyond this estimate of its memory
+	segmentBytes int // a segment is sealed at this size
+	// Changes wait while more is uncommitted than the store takes in twice maxLag, within these bounds.
+	minPendingBytes, maxPendingBytes int
+	maxTreeBytes                     int64 // the tree does not grow beyond this estimate of its memory
 
 	packBytes          int64 // the content of one pack
 	smallObjectBytes   int64 // smaller objects are merged into packs
@@ -39,6 +39,7 @@ var defaultLimits = volumeLimits{
 	commitDelay:        100 * time.Millisecond,
 	maxLag:             2 * time.Second,
 	segmentBytes:       4 << 20,
+	minPendingBytes:    2 << 20,
 	maxPendingBytes:    16 << 20,
 	maxTreeBytes:       256 << 20,
 	packBytes:          8 << 20,
@@ -65,27 +66,58 @@ type logVolume struct {
 	limits volumeLimits
 	log    *slog.Logger
 
-	chunks     lru.Cache[chunkKey, []byte]
-	chunkReads singleflight.Group
-	readSlots  *semaphore.Weighted
+	cache     lru.Cache[objectID, []*rangeFetch]
+	readSlots *semaphore.Weighted
+	// One snapshot is taken or deleted at a time, and one copy of segments stored.
+	snapshotSlot, copySlot *semaphore.Weighted
+	// What openVolume has found: lease.NewDirectoryObject, and records that only their copy still has.
+	mayCreate, hasDamagedRecords bool
+	// unreadable are the objects that the cleaner has failed to read. Only the cleaner uses it.
+	unreadable map[objectID]bool
 
 	wakeCommitter chan struct{}
 	wakeCleaner   chan struct{}
+	wakeCopier    chan struct{}
 
 	mu sync.Mutex
-	// progress is signalled when committed, refusing or failure changes.
+	// progress is signalled when committed, quota.reclaims, refusing or failure changes.
 	progress sync.Cond
 	tree     *fileTree
 	// objects has the size of each stored object.
-	objects map[objectID]int64
+	objects     map[objectID]int64
+	snapshots   []*volumeSnapshot // by number
+	storedBytes int64             // of objects and snapshots
+	quota       quotaState
+	readAhead   readAheadState
+	uncopied    recordCopies
 	// pending are the segments after committed, in order. The last one is open, and all others are sealed.
 	pending        []*logSegment
+	pendingLimit   int    // bytes; follows the speed of the store
 	committed      uint64 // the number of the last stored segment
 	syncWanted     uint64 // the number of the last segment that somebody waits for
 	lastCheckpoint uint64
 	lastPack       uint64
+	lastSnapshot   uint64
+	cleaningWanted bool  // whatever the counts say
 	refusing       bool  // requests fail, but what was accepted is still committed
 	failure        error // once set, nothing more is stored
+}
+
+func newLogVolume(store objectStore, limits volumeLimits, log *slog.Logger) *logVolume {
+	v := &logVolume{
+		store: store, limits: limits, log: log, tree: newFileTree(),
+		objects: map[objectID]int64{}, unreadable: map[objectID]bool{},
+		pendingLimit: limits.minPendingBytes, quota: quotaState{capacity: unlimited},
+		cache:         lru.Cache[objectID, []*rangeFetch]{MaxCost: maxCacheBytes, Cost: cacheCost},
+		readSlots:     semaphore.NewWeighted(parallelRequests),
+		snapshotSlot:  semaphore.NewWeighted(1),
+		copySlot:      semaphore.NewWeighted(1),
+		wakeCommitter: make(chan struct{}, 1),
+		wakeCleaner:   make(chan struct{}, 1),
+		wakeCopier:    make(chan struct{}, 1),
+	}
+	v.progress.L = &v.mu
+	return v
 }
 
 func wake(worker chan<- struct{}) {
@@ -97,8 +129,15 @@ func wake(worker chan<- struct{}) {
 
 // run commits and cleans until ctx ends or the volume fails, and returns the failure.
 func (v *logVolume) run(ctx context.Context) error {
+	if !v.store.isProtected() {
+		return v.runLoops(ctx, v.runCommitter, v.runCleaner)
+	}
+	return v.runLoops(ctx, v.runCommitter, v.runCleaner, v.runCopier, v.runDailySnapshots)
+}
+
+func (v *logVolume) runLoops(ctx context.Context, loops ...func(context.Context) error) error {
 	group, ctx := errgroup.WithContext(ctx)
-	for _, loop := range []func(context.Context) error{v.runCommitter, v.runCleaner} {
+	for _, loop := range loops {
 		group.Go(func() error {
 			err := panics.Do("directory", func() error { return loop(ctx) })
 			if ctx.Err() != nil {
@@ -147,11 +186,21 @@ func (v *logVolume) admitLocked() bool {
 }
 
 func (v *logVolume) congestedLocked() bool {
-	size := 0
+	size := v.pendingBytesLocked()
+	return size >= v.pendingLimit || size > 0 && time.Since(v.pending[0].since) > v.limits.maxLag
+}
+
+func (v *logVolume) pendingBytesLocked() (size int) {
 	for _, segment := range v.pending {
 		size += segment.size()
 	}
-	return size >= v.limits.maxPendingBytes || size > 0 && time.Since(v.pending[0].since) > v.limits.maxLag
+	return size
+}
+
+func (v *logVolume) hasPendingChanges() bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.pendingBytesLocked() > 0
 }
 
 // changeLocked applies records to the tree and logs them. They go into one segment, so they are stored all or none.
@@ -168,7 +217,7 @@ func (v *logVolume) changeLocked(records ...record) {
 		}
 		segment.records.add(records[i])
 	}
-	if segment.size() >= v.limits.segmentBytes {
+	if segment.size() >= min(v.limits.segmentBytes, v.pendingLimit/2) {
 		v.sealLocked()
 	}
 }
@@ -249,13 +298,35 @@ func (v *logVolume) runCommitter(ctx context.Context) error {
 			}
 			continue
 		}
-		object := encodeObject(segment.id(), segment.content, segment.records.bytes)
-		if err := v.store.create(ctx, segment.id().key(), object); err != nil {
-			return fmt.Errorf("store changes: %w", err)
+		if err := v.commit(ctx, segment); err != nil {
+			return err
 		}
-		v.cacheSmallObject(segment.id(), object)
-		v.markCommitted(segment, int64(len(object)))
 	}
+}
+
+// commit stores the first pending segment, which must be sealed.
+func (v *logVolume) commit(ctx context.Context, segment *logSegment) error {
+	object := encodeObject(segment.id(), segment.content, segment.records.bytes)
+	began := time.Now()
+	if err := v.store.create(ctx, segment.id().key(), object); err != nil {
+		return fmt.Errorf("store changes: %w", err)
+	}
+	v.cacheSmallObject(segment.id(), object)
+	v.markCommitted(segment, int64(len(object)), time.Since(began))
+	return nil
+}
+
+// storeObject stores an object other than a segment.
+func (v *logVolume) storeObject(ctx context.Context, id objectID, content, records []byte) error {
+	object := encodeObject(id, content, records)
+	if err := v.store.create(ctx, id.key(), object); err != nil {
+		return err
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.objects[id] = int64(len(object))
+	v.storedBytes += int64(len(object))
+	return nil
 }
 
 // nextSegment returns the sealed segment to store next. If there is none, due says when the open segment is due.
@@ -279,15 +350,23 @@ func (v *logVolume) nextSegment() (segment *logSegment, due <-chan time.Time, er
 	return segment, nil, nil
 }
 
-func (v *logVolume) markCommitted(segment *logSegment, size int64) {
+func (v *logVolume) markCommitted(segment *logSegment, size int64, took time.Duration) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.objects[segment.id()] = size
+	v.storedBytes += size
+	v.quota.uncheckedBytes += size
 	v.committed = segment.number
+	v.keepForCopyLocked(segment.id(), segment.records.bytes)
+	// A short backlog keeps fsync and a planned stop short on a slow uplink. A small segment shows only the latency.
+	if size >= int64(v.limits.minPendingBytes/4) {
+		limit := float64(size) * 2 * float64(v.limits.maxLag) / float64(max(took, 1))
+		v.pendingLimit = int(min(max(limit, float64(v.limits.minPendingBytes)), float64(v.limits.maxPendingBytes)))
+	}
 	v.pending[0] = nil
 	v.pending = v.pending[1:]
 	v.progress.Broadcast()
-	if v.cleaningDueLocked() {
+	if v.cleaningDueLocked() || v.quota.uncheckedBytes >= int64(v.limits.segmentBytes) {
 		wake(v.wakeCleaner)
 	}
 }

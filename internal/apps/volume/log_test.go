@@ -78,16 +78,16 @@ func TestCrashLeavesTheStateOfOneMomentNoOlderThanTheLastSync(t *testing.T) {
 		objects map[string][]byte
 		synced  int64 // an index of states
 	}
-	for seed := range uint64(4) {
+	for seed := range uint64(6) {
 		var crashes []crashPoint
 		var synced atomic.Int64
 		states := []map[string]string{{}}
 		synctest.Test(t, func(t *testing.T) {
 			store := newMemoryStore()
-			store.before = func(_ context.Context, _, key string) error {
-				time.Sleep(time.Duration(1+recordsChecksum([]byte(key))%9) * time.Millisecond)
-				return nil
+			if seed%2 == 1 {
+				store = newProtectedStore()
 			}
+			store.before = slowRequests
 			store.changed = func(objects map[string][]byte) {
 				crashes = append(crashes, crashPoint{objects, synced.Load()})
 			}
@@ -103,7 +103,7 @@ func TestCrashLeavesTheStateOfOneMomentNoOlderThanTheLastSync(t *testing.T) {
 				k.ok(k.fsync())
 				synced.Store(int64(len(states) - 1))
 				wantRecovered(t, store, c.files)
-				k.volume.chunks.Clear()
+				k.volume.cache.Clear()
 				for name, inode := range c.inodes {
 					if readFile(t, k.volume, inode) != c.files[name] {
 						t.Fatalf("seed %d, change %d: the holder reads wrong content from %s", seed, len(states), name)
@@ -245,7 +245,7 @@ func TestSpaceOfDeletedFilesIsFreedUnlessTheyAreOpen(t *testing.T) {
 		k.ok(k.write(file, 0, "secret"))
 		k.ok(k.unlink("f"))
 		time.Sleep(defaultLimits.cleanInterval + time.Second)
-		k.volume.chunks.Clear()
+		k.volume.cache.Clear()
 		if got := readFile(t, k.volume, file); got != "secret" {
 			t.Errorf("the open file has %q", got)
 		}
@@ -274,7 +274,7 @@ func TestUnreadableObjectIsKeptAndStopsNothingElse(t *testing.T) {
 		file := k.createFile("f")
 		k.ok(k.write(file, 0, "kept"))
 		k.ok(k.fsync())
-		k.volume.chunks.Clear()
+		k.volume.cache.Clear()
 		if _, status := k.Read(nil, &fuse.ReadIn{InHeader: header(file), Size: 4}, make([]byte, 4)); status != fuse.EIO {
 			t.Errorf("the read returned %v, want EIO", status)
 		}
@@ -297,4 +297,49 @@ func TestFullTreeRefusesGrowthAndAllowsDeletion(t *testing.T) {
 	k.ok(k.unlink("f"))
 	k.Forget(file, 1)
 	k.createFile("g")
+}
+
+func TestSyncOnCloseWaitsOnlyForWritersOfAChangedFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, cut := cuttableStore()
+		k := startVolume(t, store, defaultLimits)
+		k.syncOnClose = true
+		closer := func(file, handle uint64) func() fuse.Status {
+			return func() fuse.Status { return k.Flush(nil, &fuse.FlushIn{InHeader: header(file), Fh: handle}) }
+		}
+		unchanged, file := k.createFile("unchanged"), k.createFile("f.tmp")
+		k.ok(k.fsync())
+		cut.Store(true)
+		k.ok(k.write(file, 0, "a"))
+		k.ok(closer(unchanged, writingHandle)())
+		k.ok(closer(file, 0)())
+		answer := startRequest(t, closer(file, writingHandle))
+		cut.Store(false)
+		k.ok(<-answer)
+		k.ok(k.Rename(nil, &fuse.RenameIn{InHeader: header(rootInode), Newdir: rootInode}, "f.tmp", "f"))
+		wantRecovered(t, store, map[string]string{"unchanged": "", "f": "a"})
+	})
+}
+
+func TestBacklogFollowsTheSpeedOfTheStore(t *testing.T) {
+	for perSegment, want := range map[time.Duration]int{time.Millisecond: 16 << 20, 4 * time.Second: 2 << 20} {
+		synctest.Test(t, func(t *testing.T) {
+			store := newMemoryStore()
+			store.before = func(context.Context, string, string) error {
+				time.Sleep(perSegment)
+				return nil
+			}
+			k := startVolume(t, store, defaultLimits)
+			file := k.createFile("film")
+			backlog := 0
+			for written := 0; written < 24<<20; written += maxRequestBytes {
+				k.ok(k.write(file, written, strings.Repeat("a", maxRequestBytes)))
+				backlog = max(backlog, written-int(store.size()))
+			}
+			if backlog > want || backlog < want/2 {
+				t.Errorf("with %v for a segment, %d bytes waited, want about %d", perSegment, backlog, want)
+			}
+			k.ok(k.fsync())
+		})
+	}
 }

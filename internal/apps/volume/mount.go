@@ -25,10 +25,12 @@ const (
 
 // MountedVolume is a volume that this process serves. The process must not open files in it.
 type MountedVolume struct {
-	volume *logVolume
-	path   string
-	device string // as the mount table shows it
+	volume    *logVolume
+	path      string // canonical
+	givenPath string
+	device    string // as the mount table shows it
 
+	life      context.Context //nolint:containedctx // it ends when the volume stops
 	failed    chan error
 	stopReads context.CancelFunc
 	stop      context.CancelFunc
@@ -50,13 +52,20 @@ func mountStore(ctx context.Context, store objectStore, limits volumeLimits, o M
 	if err != nil {
 		return nil, err
 	}
+	if o.RevertTo != "" {
+		if err := revert(ctx, store, o.Log, o.RevertTo); err != nil {
+			return nil, fmt.Errorf("revert the directory in bucket %s: %w", o.Bucket.Name, err)
+		}
+	}
 	v, err := openVolume(ctx, store, limits, o.Log)
 	if err != nil {
 		return nil, fmt.Errorf("open the directory in bucket %s: %w", o.Bucket.Name, err)
 	}
 	life, stop := context.WithCancel(context.WithoutCancel(ctx))
 	reads, stopReads := context.WithCancel(life)
-	m := &MountedVolume{volume: v, path: path, failed: make(chan error, 1), stop: stop, stopReads: stopReads}
+	m := &MountedVolume{
+		volume: v, path: path, givenPath: o.Path, life: life, failed: make(chan error, 1), stop: stop, stopReads: stopReads,
+	}
 	if err := m.serve(newFileServer(reads, v, o), o.Bucket.Name); err != nil {
 		stop()
 		return nil, err
@@ -144,6 +153,23 @@ func (m *MountedVolume) Interrupt() {
 	m.stopReads()
 }
 
+// await runs an operation to its end or that of the volume, and waits for it until ctx ends.
+func (m *MountedVolume) await(ctx context.Context, operation func(life context.Context) error) error {
+	result := make(chan error, 1)
+	go func() { result <- panics.Do("directory", func() error { return operation(m.life) }) }()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return fmt.Errorf("wait for the directory %s: %w", m.givenPath, ctx.Err())
+	}
+}
+
+// Sync waits until all changes so far are stored. The volume goes on in any case.
+func (m *MountedVolume) Sync(ctx context.Context) error {
+	return m.await(ctx, func(context.Context) error { return m.volume.flush() })
+}
+
 // Flush refuses further requests, and waits until all changes are stored. If ctx ends first, the volume fails.
 func (m *MountedVolume) Flush(ctx context.Context) error {
 	m.Interrupt()
@@ -155,6 +181,7 @@ func (m *MountedVolume) Flush(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("the last unsynced changes in %s are not stored: %w", m.path, err)
 	}
+	_ = m.volume.copySegments(ctx) // or else the next holder does it
 	return nil
 }
 

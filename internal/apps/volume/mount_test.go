@@ -190,3 +190,50 @@ func TestInterruptFreesAProcessThatWaitsForTheStore(t *testing.T) {
 		t.Errorf("Flush returned %v, want the context's error", err)
 	}
 }
+
+func TestMountRevertsToASnapshotAndALostLeaseReportsLostChanges(t *testing.T) {
+	path := newMountPoint(t)
+	store := newProtectedStore()
+	limits := defaultLimits
+	limits.commitDelay = time.Hour
+	m := mountForTest(t, store, limits, MountOptions{Path: path})
+	wantShell(t, 0, path, `echo old >"$d/f"`, "")
+	must(t, m.Snapshot(t.Context(), "s"))
+	wantShell(t, 0, path, `echo new >"$d/f"; sync "$d"; echo lost >"$d/f"`, "")
+	if err := m.detach(t.Context(), false); err == nil {
+		t.Error("changes were dropped without an error")
+	}
+	wantRecovered(t, store, map[string]string{"f": "new\n"})
+	m = mountForTest(t, store, limits, MountOptions{Path: path, RevertTo: "s"})
+	wantShell(t, 0, path, `cat "$d/f"`, "old")
+	if got := m.Snapshots(); len(got) != 1 || got[0].Name != "s" {
+		t.Errorf("got the snapshots %v", got)
+	}
+	must(t, m.DeleteSnapshot(t.Context(), "s"))
+	if store.has("snapshot/") {
+		t.Error("the snapshot is still stored")
+	}
+}
+
+// As in a container: the owner has no passwd entry, and is root in a user namespace with a bind mount of its own.
+func TestOwnerInAUserNamespaceWritesThroughABindMount(t *testing.T) {
+	const owner = 2_000_000
+	path := newMountPoint(t)
+	store := newProtectedStore()
+	limits := defaultLimits
+	limits.commitDelay = time.Hour
+	mountForTest(t, store, limits, MountOptions{Path: path, UID: owner, GID: owner, SyncOnClose: true})
+	must(t, os.Chmod(filepath.Dir(path), 0o755))
+	must(t, os.Chmod(filepath.Dir(filepath.Dir(path)), 0o755))
+	cmd := exec.CommandContext(t.Context(), "sh", "-ec",
+		`mount --bind "$0" /mnt; echo kept >/mnt/f; chown 991:991 /mnt/f; stat -c %u /mnt /mnt/f`, path)
+	ids := []syscall.SysProcIDMap{{HostID: owner, Size: 1000}}
+	cmd.SysProcAttr = &syscall.SysProcAttr{
+		Cloneflags: syscall.CLONE_NEWUSER | syscall.CLONE_NEWNS, UidMappings: ids, GidMappings: ids,
+		Credential: &syscall.Credential{NoSetGroups: true},
+	}
+	if out, err := cmd.CombinedOutput(); err != nil || string(out) != "0\n991\n" {
+		t.Errorf("got %q, %v", out, err)
+	}
+	wantRecovered(t, store, map[string]string{"f": "kept\n"})
+}

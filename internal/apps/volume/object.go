@@ -6,6 +6,8 @@ import (
 	"hash/crc32"
 	"strconv"
 	"strings"
+
+	"grange/internal/cluster/catalog"
 )
 
 // objectID names an object of the volume: its number times four, plus its kind.
@@ -17,12 +19,13 @@ const (
 	segmentObject    objectKind = iota // content and records; numbered from 1 without gaps
 	packObject                         // content only
 	checkpointObject                   // the tree as it is after the segment of the same number
+	copyObject                         // a second copy of records; its number is the ID of the last object that they are from
 )
 
 // keyPrefix begins the keys of a volume. The command may use the rest of the bucket.
-const keyPrefix = "directory/"
+const keyPrefix = catalog.DirectoryPrefix
 
-var kindFolders = [4]string{"log", "pack", "checkpoint", "unknown"}
+var kindFolders = [4]string{"log", "pack", "checkpoint", "copy"}
 
 func newObjectID(kind objectKind, number uint64) objectID { return objectID(number<<2 | uint64(kind)) }
 
@@ -39,7 +42,7 @@ func parseObjectKey(key string) (objectID, bool) {
 	if err != nil || number == 0 {
 		return 0, false
 	}
-	for _, kind := range []objectKind{segmentObject, packObject, checkpointObject} {
+	for _, kind := range []objectKind{segmentObject, packObject, checkpointObject, copyObject} {
 		id := newObjectID(kind, number)
 		if id.key() == key {
 			return id, true

@@ -5,12 +5,15 @@ package volume
 import (
 	"bytes"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"runtime"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 func segmentKey(number uint64) string { return newObjectID(segmentObject, number).key() }
@@ -64,16 +67,53 @@ func TestDamagedBucketIsRefusedWithTheCause(t *testing.T) {
 	}
 }
 
-func TestMissingPackIsRefused(t *testing.T) {
-	store := threeSegments(t)
-	k := startVolume(t, store, defaultLimits)
-	must(t, k.volume.clean(t.Context()))
-	wantRecovered(t, store, map[string]string{"f": "0\n1\n2\n"})
-	damaged := store.clone()
-	delete(damaged.objects, newObjectID(packObject, 1).key())
-	_, err := openVolume(t.Context(), damaged, defaultLimits, discardLog)
-	if err == nil || !strings.Contains(err.Error(), "pack/0000000000000001 is missing") {
-		t.Errorf("got %v, want the missing pack", err)
+// Each object is lost or spoiled in turn: checkpoint, packs, segments and copies.
+func TestDamageToOneObjectCostsOnlyTheFilesInIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		intact := newProtectedStore()
+		k := startVolume(t, intact, defaultLimits)
+		for i := range 6 {
+			k.ok(k.write(k.createFile(fmt.Sprint(i)), 0, fmt.Sprint("content ", i)))
+			k.ok(k.fsync())
+			if i == 2 {
+				k.volume.wantCleaning()
+			}
+		}
+		time.Sleep(copyDelay + time.Second)
+		if !intact.has("pack/") || !intact.has("checkpoint/") || !intact.has("log/") {
+			t.Fatal("the bucket lacks a kind of object")
+		}
+		for key, object := range intact.clone().objects {
+			lost, spoiled := intact.clone(), intact.clone()
+			delete(lost.objects, key)
+			spoiled.objects[key] = nil
+			for _, store := range []*memoryStore{lost, spoiled} {
+				next := startVolume(t, store, defaultLimits)
+				next.ok(next.write(next.createFile("later"), 0, "something else"))
+				next.ok(next.fsync())
+				next.volume.wantCleaning()
+				v, err := openVolume(t.Context(), store.clone(), defaultLimits, discardLog)
+				must(t, err)
+				for i := range 6 {
+					want, got := fmt.Sprint("content ", i), make([]byte, 9)
+					_, err := v.read(t.Context(), v.tree.inodes[rootInode].entries[fmt.Sprint(i)].number, 0, got)
+					if (err != nil) != bytes.Contains(object, []byte(want)) || err == nil && string(got) != want {
+						t.Errorf("without %s, file %d has %q, %v", key, i, got, err)
+					}
+				}
+			}
+		}
+	})
+}
+
+func TestEmptiedProtectedBucketIsNoNewDirectory(t *testing.T) {
+	store := newProtectedStore()
+	wantRecovered(t, store, nil)
+	_, err := openVolume(t.Context(), store, defaultLimits, discardLog)
+	must(t, err)
+	delete(store.objects, segmentKey(1))
+	if _, err := openVolume(t.Context(), store, defaultLimits, discardLog); !errors.Is(err, errMissing) {
+		t.Errorf("got %v", err)
 	}
 }
 
@@ -143,7 +183,7 @@ func TestFormatVersion1Opens(t *testing.T) {
 	wantRecovered(t, store, map[string]string{"f": "\x00ell"})
 }
 
-// Whatever replays without an error gives a tree whose snapshot replays too.
+// Whatever replays without an error gives a tree whose encoding replays too.
 func FuzzReplay(f *testing.F) {
 	f.Add(decodeHex(f, version1Records))
 	f.Fuzz(func(t *testing.T, records []byte) {
@@ -159,6 +199,6 @@ func FuzzReplay(f *testing.F) {
 				readFile(t, v, n.number)
 			}
 		}
-		must(t, decodeRecords(v.tree.snapshot(), newFileTree().apply))
+		must(t, decodeRecords(v.tree.encode(), newFileTree().apply))
 	})
 }

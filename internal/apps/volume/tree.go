@@ -25,6 +25,7 @@ type inode struct {
 	names   uint32 // directory entries that refer to the inode
 	subdirs uint32
 	synced  bool   // the file was synced since it was mounted
+	written uint64 // the number of the last segment in which this holder changed the content
 	lookups uint64 // references that the kernel holds; they keep an unlinked file while it is open
 	parent  uint64 // of a directory
 	target  string // of a symbolic link
@@ -51,9 +52,11 @@ type fileTree struct {
 	memoryBytes int64
 	// freedBytes counts the content that was overwritten or deleted since the cleaner last ran.
 	freedBytes int64
+	// mayFreeSpace is false if nothing was overwritten or deleted since the cleaner last failed to make room.
+	mayFreeSpace bool
 }
 
-func newFileTree() *fileTree { return &fileTree{inodes: map[uint64]*inode{}} }
+func newFileTree() *fileTree { return &fileTree{inodes: map[uint64]*inode{}, mayFreeSpace: true} }
 
 // apply carries out a record, or reports errCorrupt and changes nothing.
 func (t *fileTree) apply(r *record) error {
@@ -134,6 +137,7 @@ func (t *fileTree) unlink(r *record) bool {
 	}
 	delete(dir.entries, r.name)
 	n.names--
+	t.mayFreeSpace = true
 	touchEntry(dir, n, r.time)
 	t.memoryBytes -= entryBytes + int64(len(r.name))
 	return true
@@ -156,6 +160,11 @@ func (t *fileTree) regularFile(number uint64) *inode {
 	return n
 }
 
+func (t *fileTree) noteFreed(bytes int64) {
+	t.freedBytes += bytes
+	t.mayFreeSpace = t.mayFreeSpace || bytes > 0
+}
+
 func (t *fileTree) setExtents(n *inode, extents extentList) {
 	t.memoryBytes += extentBytes * int64(len(extents)-len(n.extents))
 	n.extents = extents
@@ -168,7 +177,7 @@ func (t *fileTree) write(r *record) bool {
 		return false
 	}
 	if r.time != 0 {
-		t.freedBytes += n.extents.bytesWithin(e.offset, e.end())
+		t.noteFreed(n.extents.bytesWithin(e.offset, e.end()))
 	}
 	t.setExtents(n, n.extents.write(e))
 	n.size = max(n.size, e.end())
@@ -181,7 +190,7 @@ func (t *fileTree) resize(r *record) bool {
 	if n == nil || r.size > maxFileBytes {
 		return false
 	}
-	t.freedBytes += n.extents.bytesWithin(r.size, math.MaxUint64)
+	t.noteFreed(n.extents.bytesWithin(r.size, math.MaxUint64))
 	t.setExtents(n, n.extents.truncate(r.size))
 	n.size = r.size
 	return true
@@ -192,7 +201,7 @@ func (t *fileTree) drop(r *record) bool {
 	if n == nil || !n.isOrphan() || len(n.entries) > 0 {
 		return false
 	}
-	t.freedBytes += n.extents.bytesWithin(0, math.MaxUint64)
+	t.noteFreed(n.extents.bytesWithin(0, math.MaxUint64))
 	t.setExtents(n, nil)
 	t.memoryBytes -= inodeBytes + int64(len(n.target))
 	delete(t.inodes, r.inode)
@@ -201,8 +210,8 @@ func (t *fileTree) drop(r *record) bool {
 
 func (n *inode) isOrphan() bool { return n.names == 0 && n.number != rootInode }
 
-// snapshot returns records that rebuild the tree. Orphans are included, because later records may refer to them.
-func (t *fileTree) snapshot() []byte {
+// encode returns records that rebuild the tree. Orphans are included, because later records may refer to them.
+func (t *fileTree) encode() []byte {
 	var e recordEncoder
 	for _, n := range t.inodes {
 		e.add(record{kind: recordInode, inode: n.number, attrs: n.attributes, name: n.target})

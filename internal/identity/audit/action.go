@@ -145,6 +145,10 @@ const (
 	ProgramStopped    Action = "program stopped"
 	ProgramStarted    Action = "program started"
 	LeaseRemoved      Action = "lease removed"
+
+	SnapshotRequested         Action = "snapshot requested"
+	SnapshotDeletionRequested Action = "snapshot deletion requested"
+	RevertRequested           Action = "revert to snapshot requested"
 )
 
 // What is done about DNS.
