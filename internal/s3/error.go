@@ -135,7 +135,7 @@ var domainCodes = []struct {
 var domainMessages = map[error]string{
 	store.ErrLocked:       "Access Denied because object protected by object lock.",
 	store.ErrFileLocked:   "Somebody has locked the file by WebDAV. The console tells who, and can unlock it.",
-	store.ErrDirectory:    "The objects under directory/ are a replicated directory, which only its file system may change.",
+	store.ErrDirectory:    "The objects under directory/ are a replicated directory: only its file system changes them.",
 	store.ErrLeased:       "The bucket holds the state of a program, whose lease must be removed first.",
 	store.ErrNoObjectLock: "Bucket is missing Object Lock Configuration",
 

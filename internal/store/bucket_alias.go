@@ -37,6 +37,11 @@ func (s *Store) RemoveBucketName(ctx context.Context, b *catalog.Bucket, name, k
 	if !slices.Contains(b.Aliases, alias) {
 		alias.Key = ""
 	}
+	if alias == (catalog.Alias{Name: b.Name}) { // a lease finds its bucket by that name
+		if err := s.refuseIf(catalog.View.HasLease, b.ID, ErrLeased); err != nil {
+			return err
+		}
+	}
 	return s.replicas.ChangeCatalog(ctx, func(ctx context.Context) error {
 		return s.catalog.RemoveAlias(ctx, b.ID, alias)
 	})

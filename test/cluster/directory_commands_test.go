@@ -72,4 +72,9 @@ func TestDirectoryIsImportedExportedAndRestored(t *testing.T) {
 	wantOutput(t, "No space left")(s.inDirectory("pad-old", `head -c 1000 /dev/zero 2>&1 >>data/note || true`))
 	wantOutput(t, "three<nil>")(s.inDirectory("pad-old", `rm -r data/sub; echo three >data/note; cat data/link`))
 	s.grange("lease", "remove", "pad-old", "--delete-data")
+
+	wantOutput(t, "gone<nil>")(s.inDirectory("pad", `rm -r data/sub; echo gone`))
+	s.grange("lease", "remove", "pad", "--delete-data")
+	s.grange("restore", target, "--bucket", "app-pad", passphrase)
+	wantOutput(t, "same<nil>")(s.inDirectory("pad", `diff -r data.old data; echo same`))
 }

@@ -91,7 +91,8 @@ func (s *Service) prepareDirectory(
 	if err != nil {
 		return false, fmt.Errorf("list the directory of lease %s: %w", l.name, err)
 	}
-	stored := slices.ContainsFunc(page.Entries, func(e object.ListEntry) bool { return catalog.IsDirectoryObject(b, e.Key) })
+	isPart := func(e object.ListEntry) bool { return catalog.IsDirectoryObject(b, e.Key) }
+	stored := slices.ContainsFunc(page.Entries, isPart)
 	switch {
 	case stored && !*c.Directory:
 		return false, errNeedsDirectory(l.name)

@@ -19,8 +19,8 @@
 //  3. One catalog command creates the new key and sets the new holder, if the record is still that of step 1.
 //
 // Every acquisition runs step 2 itself, so a crash between the steps leaves nothing to repair. A lease has one key
-// while it is held, and none otherwise. With a directory it has a second one for the file system, which is created after
-// step 3 and deleted before step 1.
+// while it is held, and none otherwise. With a directory it has a second one for the file system, which is created
+// after step 3 and deleted before step 1.
 //
 // docs/formats/apps.md describes the stored records.
 package lease

@@ -142,6 +142,9 @@ func (s *Service) RequestSnapshot(
 			return err
 		}
 		held = l.Holder != nil
+		if action == RevertToSnapshot { // it may be their remedy, and should not wait for their backoff
+			l.forgetFailures()
+		}
 		l.SnapshotRequests = append(slices.Clip(l.SnapshotRequests), request)
 		return nil
 	})

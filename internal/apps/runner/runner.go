@@ -134,8 +134,8 @@ type runner struct {
 }
 
 // Run waits for the lease, runs the command while it holds it, and waits again when the lease has moved. It returns,
-// with the lease released, when the command ends by itself or never passes a probe, or when ctx ends. A process may call
-// Run only once at a time, and its main function must handle [IsGuard].
+// with the lease released, when the command ends by itself or never passes a probe, or when ctx ends. A process may
+// call Run only once at a time, and its main function must handle [IsGuard].
 func Run(ctx context.Context, o Options) error {
 	r, err := newRunner(o)
 	if err != nil {

@@ -22,7 +22,9 @@ type fileExtent struct {
 func (v *logVolume) cleaningDueLocked() bool {
 	// A large tree makes a large checkpoint, so it waits for up to four times as many segments.
 	segments := v.limits.checkpointSegments * uint64(1+3*v.tree.memoryBytes/v.limits.maxTreeBytes)
-	return v.committed >= v.lastCheckpoint+segments || v.tree.freedBytes >= v.limits.cleanFreedBytes || v.cleaningWanted
+	// The program's own objects share the quota, and their writes cannot ask for room.
+	freed := min(v.limits.cleanFreedBytes, max(v.quota.capacity/8, v.limits.smallObjectBytes))
+	return v.committed >= v.lastCheckpoint+segments || v.tree.freedBytes >= freed || v.cleaningWanted
 }
 
 // runCleaner bounds the log that the next holder must replay, frees the space of dead content, and follows the quota.
@@ -106,7 +108,7 @@ func (v *logVolume) sparseObjectsLocked(live map[objectID]int64) (sparse []objec
 // emptiestObjectsLocked returns the objects whose compaction makes room for the waiting writes at the least cost.
 func (v *logVolume) emptiestObjectsLocked(live map[objectID]int64) []objectID {
 	pinned := v.pinnedLocked(anySnapshot)
-	wanted := v.shortfallLocked(v.quota.wantedBytes) + v.limits.packBytes
+	wanted := v.shortfallLocked(v.quota.wantedBytes)
 	var candidates []objectID
 	for id, size := range v.objects {
 		switch {
@@ -120,11 +122,15 @@ func (v *logVolume) emptiestObjectsLocked(live map[objectID]int64) []objectID {
 	slices.SortFunc(candidates, func(a, b objectID) int {
 		return cmp.Or(cmp.Compare(live[a]*v.objects[b], live[b]*v.objects[a]), cmp.Compare(a, b))
 	})
-	count := 0
-	for ; count < len(candidates) && wanted > 0; count++ {
-		wanted -= v.objects[candidates[count]] - live[candidates[count]]
+	for i, id := range candidates {
+		dead := v.objects[id] - live[id]
+		isCheap := 4*dead >= v.objects[id] // then some more room is made, for the writes that follow
+		if wanted <= 0 && !isCheap || wanted <= -v.limits.packBytes {
+			return candidates[:i]
+		}
+		wanted -= dead
 	}
-	return candidates[:count]
+	return candidates
 }
 
 // planPacks returns the extents of each pack to write.

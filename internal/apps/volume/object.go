@@ -19,7 +19,7 @@ const (
 	segmentObject    objectKind = iota // content and records; numbered from 1 without gaps
 	packObject                         // content only
 	checkpointObject                   // the tree as it is after the segment of the same number
-	copyObject                         // a second copy of records; its number is the ID of the last object that they are from
+	copyObject                         // a second copy of records; numbered by the ID of their last object
 )
 
 // keyPrefix begins the keys of a volume. The command may use the rest of the bucket.

@@ -99,3 +99,17 @@ func TestOnlyDailySnapshotsGiveWayAndOnlyIfThatMakesRoom(t *testing.T) {
 		})
 	}
 }
+
+func TestDeletingMakesRoomForOtherObjectsOfTheBucket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k, store := startWithQuota(t)
+		for name, inode := range k.fill("a") {
+			k.remove(name, inode)
+		}
+		k.ok(k.fsync())
+		synctest.Wait()
+		if store.size() > testQuota/2 {
+			t.Errorf("the bucket still has %d bytes", store.size())
+		}
+	})
+}

@@ -103,7 +103,7 @@ func (v *logVolume) planRead(number, offset uint64, buffer []byte) (plan *readPl
 		}
 	}
 	if len(wanted) > 0 {
-		stream := v.readAhead.follow(number, offset, end, wanted)
+		stream := v.readAhead.follow(n, offset, end, wanted)
 		missing := v.serveFromCache(plan, wanted)
 		v.readAhead.earn(wanted, missing)
 		if len(missing) > 0 {

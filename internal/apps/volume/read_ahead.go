@@ -20,6 +20,8 @@ type readStream struct {
 	bytes  int64
 	// spansFiles means that the stream has gone on from one file to the next.
 	spansFiles bool
+	// isComplete means that it has read a whole file, and expectsWhole that the stream before it had.
+	isComplete, expectsWhole bool
 }
 
 // readAheadState decides what to fetch before it is asked for. It is guarded by logVolume.mu.
@@ -31,21 +33,24 @@ type readAheadState struct {
 }
 
 // follow notes a read of [from, to) of a file, whose stored parts are reads, and returns its stream.
-func (s *readAheadState) follow(inode, from, to uint64, reads []rangeRead) readStream {
-	next := readStream{inode: inode, offset: to, last: reads[len(reads)-1].objectRange, bytes: int64(to - from)}
+func (s *readAheadState) follow(n *inode, from, to uint64, reads []rangeRead) readStream {
+	next := readStream{inode: n.number, offset: to, last: reads[len(reads)-1].objectRange, bytes: int64(to - from)}
+	next.expectsWhole = from == 0 && s.streams[0].isComplete
 	slack := 2 * (to - from) // the kernel's requests can overtake each other
 	replaced := len(s.streams) - 1
 	for i, old := range s.streams {
 		gap := reads[0].from - old.last.to
-		inFile := old.inode == inode && from+slack >= old.offset && from <= old.offset+slack
-		inObject := old.inode != inode && old.last.object == reads[0].object && gap >= 0 && gap <= maxStreamGapBytes
+		inFile := old.inode == n.number && from+slack >= old.offset && from <= old.offset+slack
+		inObject := old.inode != n.number && old.last.object == reads[0].object && gap >= 0 && gap <= maxStreamGapBytes
 		if inFile || inObject {
 			next.bytes += old.bytes
 			next.spansFiles = old.spansFiles || inObject
+			next.expectsWhole = old.expectsWhole && inFile
 			replaced = i
 			break
 		}
 	}
+	next.isComplete = to == n.size && uint64(next.bytes) >= n.size
 	copy(s.streams[1:replaced+1], s.streams[:replaced])
 	s.streams[0] = next
 	return next
@@ -64,10 +69,14 @@ func (s *readAheadState) earn(wanted, missing []rangeRead) {
 
 // planReadAheadLocked returns the uncached ranges that a stream in file n is likely to read next, and pays for them.
 func (v *logVolume) planReadAheadLocked(n *inode, stream readStream) []rangeRead {
-	if stream.bytes <= minStreamBytes && !stream.spansFiles {
+	window := min(maxReadAheadBytes, v.readAhead.credit)
+	switch {
+	case stream.expectsWhole:
+	case stream.spansFiles || stream.bytes > minStreamBytes:
+		window = min(window, 2*stream.bytes)
+	default:
 		return nil
 	}
-	window := min(2*stream.bytes, maxReadAheadBytes, v.readAhead.credit)
 	end := stream.offset + uint64(window)
 	extents := n.extents.within(stream.offset, end)
 	var ahead []rangeRead

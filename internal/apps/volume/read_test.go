@@ -22,6 +22,7 @@ func TestReadsFetchUnderTwiceTheirBytesAndSequentialOnesFewRequests(t *testing.T
 		"one file from its start":   {total, 128 << 10, 128 << 10, false, false, 12},
 		"small files as written":    {4 << 10, 4 << 10, 4 << 10, false, false, 30},
 		"files written by turns":    {total / 2, 4 << 10, 128 << 10, true, false, 700},
+		"whole photos, last first":  {1 << 20, 128 << 10, 128 << 10, false, false, 20},
 		"large pieces in any order": {total, 128 << 10, 128 << 10, false, true, 64},
 	}
 	content := make([]byte, total)
@@ -55,6 +56,9 @@ func TestReadsFetchUnderTwiceTheirBytesAndSequentialOnesFewRequests(t *testing.T
 		for i, piece := range order[:len(order)/2] {
 			if !c.shuffled {
 				piece = i
+			}
+			if c.fileBytes == 1<<20 {
+				piece += (len(inodes) - 1 - 2*(i/8)) * 8 // the last file first
 			}
 			at := piece * c.readBytes
 			_, err := v.read(t.Context(), inodes[at/c.fileBytes], uint64(at%c.fileBytes), buffer)
