@@ -19,7 +19,16 @@ func (a *app) postgresCommand() *cobra.Command {
 	return a.onNode(group("postgres", "Run PostgreSQL across sites, with Patroni",
 		a.postgresCreateCommand(), a.postgresConfigureCommand(), a.postgresStatusCommand(),
 		a.postgresAddDatabaseCommand(), a.postgresExecCommand(), a.postgresBackupCommand(), a.postgresChangeCommand(),
-		a.postgresRemoveMemberCommand(), a.postgresRemoveCommand()))
+		a.postgresRestoreDatabaseCommand(), a.postgresDrillCommand(), a.postgresRemoveMemberCommand(),
+		a.postgresRemoveCommand()))
+}
+
+func parseRestoreTime(text string) (time.Time, error) {
+	moment, err := time.Parse(time.RFC3339, text)
+	if err != nil {
+		return moment, usage("--time needs a date, a time and a time zone, such as 2027-03-14T09:30:00+01:00")
+	}
+	return moment, nil
 }
 
 func (a *app) postgresCreateCommand() *cobra.Command {
@@ -44,9 +53,9 @@ stays as it is.`,
 			return usage("--retention-days must be at least 1")
 		}
 		if c.Flags().Changed("time") {
-			moment, err := time.Parse(time.RFC3339, target)
+			moment, err := parseRestoreTime(target)
 			if err != nil {
-				return usage("--time needs a date, a time and a time zone, such as 2027-03-14T09:30:00+01:00")
+				return err
 			}
 			o.Time = &moment
 		}

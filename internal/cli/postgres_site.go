@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -149,6 +151,54 @@ A timer does this every day and after each failover.`,
 			if kind != "" {
 				fmt.Fprintf(w, "Took a %s backup.\n", kind)
 			}
+		})
+	})
+}
+
+func (a *app) postgresRestoreDatabaseCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "restore-database NAME DATABASE --into DATABASE",
+		Short: "Copy one database from the backups into an empty one", Args: exactly("NAME", "DATABASE"),
+		Long: `Restore the backups in a temporary server on this member, and copy one database
+from it into an empty one that "add-database" has made. The state directory
+needs space for a second copy of the cluster.`,
+	}
+	into := c.Flags().String("into", "", "the empty `DATABASE`, whose user gets all tables")
+	target := c.Flags().String("time", "", "restore the state at `TIME`, in RFC 3339 (default: now)")
+	return onPostgresMember(c, func(ctx context.Context, member *pgsite.Member, args []string) (err error) {
+		if *into == "" {
+			return usage("name an empty database with --into")
+		}
+		at := time.Now()
+		if c.Flags().Changed("time") {
+			at, err = parseRestoreTime(*target)
+		}
+		if err != nil {
+			return err
+		}
+		if err := member.RestoreDatabase(ctx, args[0], *into, *into, at); err != nil {
+			return err
+		}
+		return a.show(map[string]any{"database": *into, "time": at}, func(w io.Writer) {
+			fmt.Fprintf(w, "%s now has what %s had at %s.\n", *into, args[0], at.Format(time.RFC3339))
+		})
+	})
+}
+
+func (a *app) postgresDrillCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "drill NAME", Short: "Test the backups by restoring them in a temporary server", Args: exactly("NAME"),
+		Long: `Restore the last base backup and all WAL in a temporary server on this member,
+read every table, and delete the server. The state directory needs space for a
+second copy of the cluster.`,
+	}
+	return onPostgresMember(c, func(ctx context.Context, member *pgsite.Member, _ []string) error {
+		databases, err := member.Drill(ctx)
+		if err != nil {
+			return err
+		}
+		return a.show(map[string]any{"databases": databases}, func(w io.Writer) {
+			fmt.Fprintf(w, "The backups can be restored, with the databases %s.\n", strings.Join(databases, ", "))
 		})
 	})
 }

@@ -15,6 +15,8 @@ const (
 	fullBackupInterval = 7 * 24 * time.Hour
 	backupInterval     = 24 * time.Hour
 	apiTimeout         = 10 * time.Second
+	// unreadableStanza is the status in "pgbackrest info" of a repository that cannot be reached.
+	unreadableStanza = 99
 )
 
 // ErrNotPrimary reports that a backup was asked of a standby.
@@ -30,6 +32,7 @@ type BackupOptions struct {
 
 // storedBackup is a backup in the output of "pgbackrest info", which lists the oldest first.
 type storedBackup struct {
+	Label     string
 	Type      string
 	Timestamp struct{ Stop int64 }
 	Archive   struct{ Stop string } // the last WAL segment that it needs
@@ -42,31 +45,45 @@ func (m *Member) Backup(ctx context.Context, o BackupOptions) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	backrest := func(args ...string) ([]byte, error) { return m.output(ctx, "", m.Layout.Backrest, args...) }
-	out, err := backrest("info", "--output=json")
+	stored, err := m.listBackups(ctx)
 	if err != nil {
-		return "", fmt.Errorf("list the backups: %w", err)
+		return "", err
 	}
-	var stanzas []struct{ Backup []storedBackup }
-	if err := json.Unmarshal(out, &stanzas); err != nil || len(stanzas) != 1 {
-		return "", fmt.Errorf("list the backups: pgBackRest says %.200q", out)
-	}
-	kind, due := nextBackup(stanzas[0].Backup, timeline, time.Now())
+	kind, due := nextBackup(stored, timeline, time.Now())
 	if o.IfDue && !due {
 		return "", nil
 	}
 	if o.Full {
 		kind = "full"
 	}
-	if len(stanzas[0].Backup) == 0 {
-		if _, err := backrest("stanza-create"); err != nil {
+	if len(stored) == 0 {
+		if _, err := m.backrest(ctx, "stanza-create"); err != nil {
 			return "", fmt.Errorf("create the repository: %w", err)
 		}
 	}
-	if _, err := backrest("backup", "--type="+kind); err != nil {
+	if _, err := m.backrest(ctx, "backup", "--type="+kind); err != nil {
 		return "", fmt.Errorf("take the backup: %w", err)
 	}
 	return kind, nil
+}
+
+func (m *Member) backrest(ctx context.Context, args ...string) ([]byte, error) {
+	return m.output(ctx, "", m.Layout.Backrest, args...)
+}
+
+func (m *Member) listBackups(ctx context.Context) ([]storedBackup, error) {
+	out, err := m.backrest(ctx, "info", "--output=json")
+	if err != nil {
+		return nil, fmt.Errorf("list the backups: %w", err)
+	}
+	var stanzas []struct {
+		Backup []storedBackup
+		Status struct{ Code int }
+	}
+	if err := json.Unmarshal(out, &stanzas); err != nil || len(stanzas) != 1 || stanzas[0].Status.Code == unreadableStanza {
+		return nil, fmt.Errorf("list the backups: pgBackRest says %.400q", out)
+	}
+	return stanzas[0].Backup, nil
 }
 
 // nextBackup returns the type of the next backup, and whether it is due. One is due after each failover, because the

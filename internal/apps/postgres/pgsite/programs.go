@@ -56,30 +56,49 @@ func (m *Member) Exec(args []string) error {
 	return fmt.Errorf("run %s: %w", path, syscall.Exec(path, append([]string{path}, args[1:]...), m.environment()))
 }
 
-// output runs a program as Exec would, and returns its standard output.
-func (m *Member) output(ctx context.Context, input, program string, args ...string) ([]byte, error) {
+// command prepares a program to run as Exec would.
+func (m *Member) command(ctx context.Context, program string, args ...string) (*exec.Cmd, error) {
 	uid, gid, err := m.Layout.userIDs()
 	if err != nil {
 		return nil, err
 	}
-	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Env = m.environment()
 	cmd.Dir = "/"
-	cmd.Stdin = strings.NewReader(input)
-	cmd.Stderr = &stderr
 	if os.Geteuid() != uid {
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}
 	}
+	return cmd, nil
+}
+
+// output runs a program as Exec would, and returns its standard output.
+func (m *Member) output(ctx context.Context, input, program string, args ...string) ([]byte, error) {
+	cmd, err := m.command(ctx, program, args...)
+	if err != nil {
+		return nil, err
+	}
+	cmd.Stdin = strings.NewReader(input)
+	return outputOf(cmd)
+}
+
+// outputOf runs a command. Its error has what the program wrote to its standard error.
+func outputOf(cmd *exec.Cmd) ([]byte, error) {
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w: %s", filepath.Base(program), err, bytes.TrimSpace(stderr.Bytes()))
+		return nil, fmt.Errorf("%s: %w: %s", filepath.Base(cmd.Path), err, bytes.TrimSpace(stderr.Bytes()))
 	}
 	return out, nil
 }
 
-func (m *Member) sql(ctx context.Context, statements string) (string, error) {
-	out, err := m.output(ctx, statements, filepath.Join(m.Layout.BinDir, "psql"), "-XAtqw", "-v", "ON_ERROR_STOP=1")
+// program is the path of one of PostgreSQL's programs.
+func (l Layout) program(name string) string { return filepath.Join(l.BinDir, name) }
+
+// sql runs statements on the primary, unless psql's options lead elsewhere.
+func (m *Member) sql(ctx context.Context, statements string, options ...string) (string, error) {
+	options = append([]string{"-XAtqw", "-v", "ON_ERROR_STOP=1"}, options...)
+	out, err := m.output(ctx, statements, m.Layout.program("psql"), options...)
 	return strings.TrimSpace(string(out)), err
 }
 
@@ -88,11 +107,21 @@ var (
 	localeName   = regexp.MustCompile(`^[A-Za-z0-9_.@-]{0,40}$`)
 )
 
+// checkNames checks the names of databases and roles, which go into statements.
+func checkNames(names ...string) error {
+	for _, name := range names {
+		if !databaseName.MatchString(name) {
+			return fmt.Errorf("the name %.70q must be 1 to 63 lower-case letters, digits and _, a letter first", name)
+		}
+	}
+	return nil
+}
+
 // AddDatabase creates a database and a role of the same name that owns it and alone may connect to it. It returns the
 // connection URL, with a new password that is kept nowhere else. An empty locale means the cluster's.
 func (m *Member) AddDatabase(ctx context.Context, name, locale string) (string, error) {
-	if !databaseName.MatchString(name) {
-		return "", fmt.Errorf("the name %.70q must be 1 to 63 lower-case letters, digits and _, a letter first", name)
+	if err := checkNames(name); err != nil {
+		return "", err
 	}
 	if !localeName.MatchString(locale) {
 		return "", fmt.Errorf("%.50q is not the name of a locale", locale)
