@@ -270,8 +270,7 @@ func (n *node) stopServing(ctx context.Context) error {
 	if n.jmap != nil {
 		n.jmap.EndPush()
 	}
-	defer n.drainTCPRoutes(ctx)()
-	return n.frontends.Stop(ctx, atMost)
+	return n.frontends.Stop(ctx, atMost, n.drainTCPRoutes)
 }
 
 // restartAfterPanic wraps a loop that runs until ctx ends, so that it starts again a while after a panic.

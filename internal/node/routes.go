@@ -6,10 +6,10 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"sync"
 
 	"grange/internal/admin"
 	"grange/internal/cluster/membership"
+	"grange/internal/lib/id"
 	"grange/internal/netx/route"
 	"grange/internal/node/config"
 	"grange/internal/node/endpoints"
@@ -24,7 +24,7 @@ func (n *node) startRoutes(context.Context) error {
 	n.routes.Router = upstream.New(upstream.Options{
 		Self: n.dir.Node, Links: &n.routeLinks, Catalog: n.routes, MaxTCPConnections: n.budget.passed,
 		Zone:  func() string { return n.members.State().Nodes[n.dir.Node].Zone },
-		Nodes: n.members.InZone, Net: n.rpc,
+		Nodes: n.reachableInZone, Via: n.rpc.Via, Net: n.rpc,
 		Listeners: func() []net.Addr {
 			all := []net.Addr{n.endpoint.Listener.Addr()}
 			for _, f := range n.frontends {
@@ -47,19 +47,30 @@ func (n *node) startRoutes(context.Context) error {
 	return nil
 }
 
+// reachableInZone lists the other nodes of a zone: those with a direct link, and then those that a third node reaches.
+func (n *node) reachableInZone(zone string) []id.Node {
+	nodes := n.members.InZone(zone)
+	for other, member := range n.members.State().Nodes {
+		if member.Zone != zone || slices.Contains(nodes, other) {
+			continue
+		}
+		if _, ok := n.rpc.Via(other); ok {
+			nodes = append(nodes, other)
+		}
+	}
+	return nodes
+}
+
 // startTCPRoutes comes after the node's own listeners are open, so that no route takes a port from them.
 func (n *node) startTCPRoutes(context.Context) error {
 	n.run("TCP routes", restartAfterPanic("TCP routes", n.routes.RunTCP))
 	return nil
 }
 
-// drainTCPRoutes begins to drain the connections of TCP routes, and returns a function that waits for the end of that.
-func (n *node) drainTCPRoutes(ctx context.Context) (wait func()) {
-	var draining sync.WaitGroup
+func (n *node) drainTCPRoutes(ctx context.Context) {
 	if n.routes != nil {
-		draining.Go(func() { n.routes.DrainTCP(ctx) })
+		n.routes.DrainTCP(ctx)
 	}
-	return draining.Wait
 }
 
 // describeTCPRoutes is for the admin API, which may have changed a route just now.

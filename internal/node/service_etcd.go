@@ -14,7 +14,7 @@ import (
 // etcdService is the configuration store of other programs.
 func (n *node) etcdService() frontend.Service {
 	return frontend.Service{
-		Name: "etcd", Address: n.c.EtcdListen, Scheme: "http", Patience: etcd.LoginTimeout,
+		Name: "etcd", Address: n.c.EtcdListen, Scheme: "http", Patience: etcd.LoginTimeout, Stage: frontend.ConsensusStage,
 		Connections: n.budget.connections, Strangers: n.budget.strangers / 2,
 		Start: func(f *frontend.Frontend) frontend.Server {
 			api := etcd.New(etcd.Options{

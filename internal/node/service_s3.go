@@ -13,7 +13,7 @@ import (
 // s3Service is the S3 API, and STS at the same address.
 func (n *node) s3Service() frontend.Service {
 	return frontend.Service{
-		Name: "s3", Address: n.c.S3Listen, Scheme: "http", TLS: true,
+		Name: "s3", Address: n.c.S3Listen, Scheme: "http", TLS: true, Stage: frontend.StorageStage,
 		Connections: n.budget.connections, Strangers: n.budget.strangers,
 		Start: func(f *frontend.Frontend) frontend.Server {
 			return frontend.NewHTTPServer(f, n.readiness.RefuseIfExpelled(n.objectsAPI()))

@@ -109,10 +109,16 @@ func (r *Network) Call(ctx context.Context, to id.Node, method string, request [
 	if n == nil {
 		return nil, transport.ErrUnreachable
 	}
-	if via, ok := r.relays.to(to); ok && !r.sure(to) {
+	if via, ok := r.Via(to); ok {
 		return n.Call(ctx, via, methodRelay, relayedCall(to, method, request))
 	}
 	return n.Call(ctx, to, method, request)
+}
+
+// Via returns a node that reaches another one, while the direct link to that is down or in doubt.
+func (r *Network) Via(to id.Node) (via id.Node, ok bool) {
+	via, ok = r.relays.to(to)
+	return via, ok && !r.sure(to)
 }
 
 // CallStream calls a streaming method: see transport.StreamCaller.

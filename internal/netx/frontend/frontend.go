@@ -80,6 +80,10 @@ func (f *Frontend) Drain(ctx context.Context, most time.Duration) {
 	underWay, cancel := context.WithTimeout(ctx, most)
 	f.server.Drain(underWay)
 	cancel()
+	f.closeListener(ctx)
+}
+
+func (f *Frontend) closeListener(ctx context.Context) {
 	f.awaitLeaving(ctx)
 	_ = f.Listener.Close() // nothing can be lost with it
 	f.done <- <-f.done     // what was accepted before is counted by now

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -163,4 +164,46 @@ func must(t *testing.T, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+// Patroni gives up its role if it misses the etcd API while the node waits for the request of some client.
+func TestServicesOfProgramsOutlastTheRequestsOfClients(t *testing.T) {
+	t.Parallel()
+	arrived, release := make(chan struct{}), make(chan struct{})
+	var set Set
+	for _, stage := range []StopStage{ClientStage, StorageStage, ConsensusStage} {
+		l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+		must(t, err)
+		set = append(set, New(Service{
+			Name: "test", Scheme: "http", Stage: stage, Connections: 10, Strangers: 1 << 20,
+			Start: func(f *Frontend) Server {
+				return NewHTTPServer(f, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+					if r.URL.Path == "/slow" {
+						close(arrived)
+						<-release
+					}
+				}))
+			},
+		}, l, slog.New(slog.DiscardHandler)))
+	}
+	set.Serve(false, nil)
+	answers := func(stage StopStage) bool { return strings.HasPrefix(get(t.Context(), set[stage].URL(nil)), "200") }
+	go get(t.Context(), set[ClientStage].URL(nil)+"/slow")
+	<-arrived
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	stopped := make(chan error)
+	go func() {
+		stopped <- set.Stop(ctx, time.Millisecond, func(context.Context) {
+			if !answers(ConsensusStage) {
+				t.Error("the etcd API has ended before the TCP routes")
+			}
+		})
+	}()
+	await(ctx, func() bool { return !answers(ClientStage) })
+	if !answers(StorageStage) || !answers(ConsensusStage) {
+		t.Error("a service of programs has ended before the last request")
+	}
+	close(release)
+	must(t, <-stopped)
 }

@@ -27,6 +27,8 @@ type Service struct {
 	// Operators says that it is for those who look after the node. It answers while the node starts, and until the other
 	// services have stopped. Its socket ends with the process: who asks a node that is down how it is hears so at once.
 	Operators bool
+	// Stage says when it stops, unless it is for operators.
+	Stage StopStage
 	// Connections is how many clients may stay connected, idle ones included.
 	Connections int
 	// Strangers is the memory for clients that are not yet permitted anything.
@@ -36,6 +38,19 @@ type Service struct {
 	// Start makes the server: when the store is there, or before that for operators.
 	Start func(*Frontend) Server
 }
+
+// StopStage orders the end of the services. The programs on a node's machine need some of them until their own clients
+// have been answered, and give up their roles if they miss them for long.
+type StopStage int
+
+// The stages, in their order.
+const (
+	ClientStage StopStage = iota
+	// StorageStage accepts connections until the requests of ClientStage, and its own earlier ones, have ended.
+	StorageStage
+	// ConsensusStage is not disturbed until all else has ended.
+	ConsensusStage
+)
 
 // Server speaks a protocol with the clients of a service. [HTTPServer] is the one for HTTP.
 type Server interface {

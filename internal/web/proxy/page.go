@@ -41,6 +41,9 @@ func sayFailure(w http.ResponseWriter, r *http.Request, a *Answer) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Cache-Control", "no-store")
 	h.Set("Retry-After", "30")
+	if errors.Is(a.Err, errDraining) {
+		h.Set("Retry-After", "1")
+	}
 	h.Set("X-Request-Id", a.ID)
 	w.WriteHeader(a.Status)
 	// Fails only when the client is gone.

@@ -192,8 +192,29 @@ func (p *Proxy) Handler(host string) (h http.Handler, ok bool) {
 }
 
 // Drain ends what may last for days, such as web sockets and event streams: their clients connect anew, to another
-// node. Other requests go on.
+// node. So do those of long polls, which are told from other GET requests by getting no answer within maxDrainWait.
+// Other requests go on.
 func (p *Proxy) Drain() { p.drain() }
+
+const maxDrainWait = 3 * time.Second
+
+var errDraining = errors.New("the node is stopping")
+
+// limitWait calls giveUp when a request has waited for maxDrainWait after Drain, unless answered is called before.
+func (p *Proxy) limitWait(giveUp context.CancelCauseFunc) (answered func() bool) {
+	waiting, endWait := context.WithCancel(context.Background())
+	detach := context.AfterFunc(p.leaving, func() {
+		select {
+		case <-waiting.Done():
+		case <-time.After(maxDrainWait):
+			giveUp(errDraining)
+		}
+	})
+	return func() bool {
+		endWait()
+		return detach()
+	}
+}
 
 // served is a route with what serves it.
 type served struct {
@@ -237,7 +258,8 @@ func (s *served) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer leave()
-	ctx, cancel := context.WithCancel(r.Context())
+	ctx, giveUp := context.WithCancelCause(r.Context())
+	cancel := func() { giveUp(nil) }
 	defer cancel()
 	var user *route.User
 	if len(s.Login) > 0 {
@@ -250,6 +272,9 @@ func (s *served) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	admission.Permit(r.Context()) // the program decides who may what, and the places are bounded
 	c := &client{ResponseWriter: w, control: http.NewResponseController(w), stall: s.p.o.Stall}
 	stay := func() bool { return true }
+	if r.Method == http.MethodGet {
+		stay = s.p.limitWait(giveUp) //nolint:contextcheck // it ends with the request
+	}
 	defer func() { stay() }()
 	r = r.WithContext(ctx)
 	if r.Body != http.NoBody {
@@ -269,6 +294,7 @@ func (s *served) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		ErrorLog:   slog.NewLogLogger(s.p.o.Logger.Handler(), slog.LevelDebug),
 		ModifyResponse: func(answer *http.Response) error {
 			a.Status = answer.StatusCode
+			stay()
 			if lasts(answer) {
 				stay = context.AfterFunc(s.p.leaving, cancel)
 			}
@@ -276,10 +302,12 @@ func (s *served) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		},
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
 			a.Err = err
-			if ctx.Err() != nil { // the client is gone, or is given up: silence would be an empty answer
+			if errors.Is(context.Cause(ctx), errDraining) {
+				a.Err = errDraining
+			} else if ctx.Err() != nil { // the client is gone, or is given up: silence would be an empty answer
 				panic(http.ErrAbortHandler)
 			}
-			a.Status = statusOf(err)
+			a.Status = statusOf(a.Err)
 			sayFailure(w, r, &a)
 		},
 	}).ServeHTTP(c, r)
@@ -287,7 +315,7 @@ func (s *served) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // statusOf tells clients whose fault a failure is.
 func statusOf(err error) int {
-	if errors.Is(err, quorum.ErrNoMajority) {
+	if errors.Is(err, quorum.ErrNoMajority) || errors.Is(err, errDraining) {
 		return http.StatusServiceUnavailable
 	}
 	if e, ok := errors.AsType[net.Error](err); ok && e.Timeout() || errors.Is(err, context.DeadlineExceeded) {

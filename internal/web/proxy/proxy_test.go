@@ -267,6 +267,24 @@ func TestWebSocketsPassBothWaysUntilTheNodeDrains(t *testing.T) {
 	}
 }
 
+func TestLongPollIsAskedToComeAgainWhenTheNodeStops(t *testing.T) {
+	var f *front
+	ready := make(chan struct{})
+	p := program(t, func(_ http.ResponseWriter, r *http.Request) {
+		<-ready
+		f.Drain()
+		<-r.Context().Done()
+	})
+	f = serve(t, proxy.Options{}, p.URL)
+	close(ready)
+	answer, err := f.Client().Do(f.request(t, http.MethodGet, "/sync", nil))
+	must(t, err)
+	defer answer.Body.Close()
+	if answer.StatusCode != http.StatusServiceUnavailable || answer.Header.Get("Retry-After") != "1" {
+		t.Errorf("got %s, %v", answer.Status, answer.Header)
+	}
+}
+
 // The program sends its second event only when the first one has arrived.
 func TestEventsArriveAtOnce(t *testing.T) {
 	arrived := make(chan bool)

@@ -67,7 +67,9 @@ type Options struct {
 	Zone func() string
 	// Nodes are the other nodes of a zone that can be reached, nearest first.
 	Nodes func(zone string) []id.Node
-	Net   interface {
+	// Via returns a node that reaches n while this one does not. nil: there never is one.
+	Via func(n id.Node) (via id.Node, ok bool)
+	Net interface {
 		transport.Caller
 		transport.Connector
 	}
@@ -104,6 +106,9 @@ type Router struct {
 // New returns a Router without routes.
 func New(o Options) *Router {
 	o.Links = cmp.Or(o.Links, new(Links))
+	if o.Via == nil {
+		o.Via = func(id.Node) (via id.Node, ok bool) { return via, false }
+	}
 	o.Interval = cmp.Or(o.Interval, time.Second)
 	o.CheckTimeout = cmp.Or(o.CheckTimeout, checkTimeout)
 	o.MaxWait = cmp.Or(o.MaxWait, startupWait)
@@ -204,16 +209,16 @@ func isMachine(ip netip.Addr) bool {
 func (x *Router) through(ctx, life context.Context, n id.Node, request programRequest) (net.Conn, error) {
 	request.Version = programVersion
 	request.RefuseInAnswer = true
-	link := x.o.Links.life(n)
+	path := x.pathTo(n)
 	here, there := net.Pipe()
-	answers, end, err := x.openTunnel(ctx, n, methodProgram, request, there)
+	answers, end, err := x.openTunnel(ctx, path, methodProgram, request, there)
 	if err != nil {
 		_, _ = here.Close(), there.Close() // closing a pipe does not fail
 		return nil, err
 	}
 	c := &joined{Conn: here, end: end}
 	detach := context.AfterFunc(life, c.abort)
-	unlink := context.AfterFunc(link, c.abort)
+	unlink := context.AfterFunc(path.link, c.abort)
 	go func() { // until either side closes
 		defer panics.Recover("route relay", nil)
 		defer detach()
@@ -261,6 +266,7 @@ func (x *Router) Streams() map[string]transport.StreamHandler {
 	return map[string]transport.StreamHandler{
 		methodTCP:     refuseInAnswer(x.serveTunnel),
 		methodProgram: refuseInAnswer(x.serveProgram),
+		methodForward: refuseInAnswer(x.serveForward),
 	}
 }
 

@@ -66,7 +66,7 @@ func TestATunnelThatGetsAnErrorReturns(t *testing.T) {
 	defer cancel()
 	body, w := io.Pipe()
 	watchdog := time.AfterFunc(testTimeout, func() { w.Close() })
-	_, _, err := c.openTunnel(ctx, a.o.Self, methodProgram, programRequest{}, body)
+	_, _, err := c.openTunnel(ctx, c.pathTo(a.o.Self), methodProgram, programRequest{}, body)
 	if !watchdog.Stop() || err == nil {
 		t.Errorf("the call has waited for its body, and got %v", err)
 	}

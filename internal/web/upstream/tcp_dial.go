@@ -133,11 +133,11 @@ func (x *Router) dialVia(
 	if n == x.o.Self {
 		return x.dialLocal(ctx, config, u, term)
 	}
-	link := x.o.Links.life(n)
-	s, err := x.dialTunnel(ctx, n, tcpRequest{
+	path := x.pathTo(n)
+	s, err := x.dialTunnel(ctx, path, tcpRequest{
 		Version: tcpVersion, Route: config.Name, Address: u.Address, Zone: u.Zone, Term: term,
 	})
-	return upstreamConn{s, []context.Context{u.life, link}}, err
+	return upstreamConn{s, []context.Context{u.life, path.link}}, err
 }
 
 // dialLocal connects to an upstream from this machine, if it is healthy and may be used in this term. Every connection

@@ -318,7 +318,7 @@ func TestTunnelsReachOnlyWhatTheCatalogAllows(t *testing.T) {
 	} {
 		var err error
 		eventually(t, "the node answers", func() bool {
-			_, err = c.dialTunnel(t.Context(), a.o.Self, request)
+			_, err = c.dialTunnel(t.Context(), c.pathTo(a.o.Self), request)
 			return !errors.Is(err, context.DeadlineExceeded)
 		})
 		if err == nil || !strings.Contains(err.Error(), errNoProgram.Error()) && err.Error() != errMoved.Error() {

@@ -41,9 +41,13 @@ func (b tunnelBody) Read(p []byte) (int, error) {
 // openTunnel makes a streaming call that sends what is read from source. ctx is for the opening alone. The caller ends
 // the call with end, and must interrupt a read of source before it closes answers.
 func (x *Router) openTunnel(
-	ctx context.Context, n id.Node, method string, request any, source io.Reader,
+	ctx context.Context, path tunnelPath, method string, request any, source io.Reader,
 ) (answers io.ReadCloser, end context.CancelFunc, err error) {
 	raw, err := json.Marshal(request)
+	if err == nil && path.firstHop != path.to {
+		raw, err = json.Marshal(forwardRequest{path.to[:], method, raw, tunnelOptions{RefuseInAnswer: true}})
+		method = methodForward
+	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("encode the request for a tunnel: %w", err)
 	}
@@ -51,7 +55,7 @@ func (x *Router) openTunnel(
 	timer := time.AfterFunc(programTimeout, end)
 	giveUp := context.AfterFunc(ctx, end)
 	body := tunnelBody{source: source, opened: make(chan struct{})}
-	refusal, answers, err := x.o.Net.Connect(life, n, method, raw, body)
+	refusal, answers, err := x.o.Net.Connect(life, path.firstHop, method, raw, body)
 	inTime := timer.Stop()
 	isWanted := giveUp()
 	if err == nil && len(refusal) == 0 && inTime && isWanted {
@@ -107,10 +111,10 @@ type tunnelClient struct {
 }
 
 // dialTunnel has another node connect to an upstream of a TCP route.
-func (x *Router) dialTunnel(ctx context.Context, n id.Node, request tcpRequest) (byteStream, error) {
+func (x *Router) dialTunnel(ctx context.Context, path tunnelPath, request tcpRequest) (byteStream, error) {
 	request.RefuseInAnswer = true
 	body, w := io.Pipe()
-	answers, end, err := x.openTunnel(ctx, n, methodTCP, request, body)
+	answers, end, err := x.openTunnel(ctx, path, methodTCP, request, body)
 	if err != nil {
 		return nil, err
 	}
