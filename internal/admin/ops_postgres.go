@@ -21,10 +21,7 @@ type PostgresChange struct {
 }
 
 // PostgresJoin describes the machine that becomes a member.
-type PostgresJoin struct {
-	// Version is the major version of its PostgreSQL.
-	Version int `json:"version"`
-}
+type PostgresJoin = postgres.JoinOptions
 
 // PostgreSQL clusters.
 var (

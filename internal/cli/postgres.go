@@ -19,8 +19,8 @@ func (a *app) postgresCommand() *cobra.Command {
 	return a.onNode(group("postgres", "Run PostgreSQL across sites, with Patroni",
 		a.postgresCreateCommand(), a.postgresConfigureCommand(), a.postgresStatusCommand(),
 		a.postgresAddDatabaseCommand(), a.postgresExecCommand(), a.postgresBackupCommand(), a.postgresChangeCommand(),
-		a.postgresRestoreDatabaseCommand(), a.postgresDrillCommand(), a.postgresRemoveMemberCommand(),
-		a.postgresRemoveCommand()))
+		a.postgresRestoreDatabaseCommand(), a.postgresDrillCommand(), a.postgresRepairArchiveCommand(),
+		a.postgresRemoveMemberCommand(), a.postgresRemoveCommand()))
 }
 
 func parseRestoreTime(text string) (time.Time, error) {
@@ -209,7 +209,7 @@ func (a *app) postgresRemoveMemberCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove-member NAME ZONE", Short: "Remove a zone's stopped member from a cluster", Args: exactly("NAME", "ZONE"),
 		Long: "Remove a zone's member and its routes. Its unit must be stopped, or its machine\n" +
-			"lost. The files on that machine stay.",
+			"lost. The files on that machine stay. If one member is left, it commits alone.",
 		RunE: a.called(func(ctx context.Context, client *adminclient.Client, args []string) error {
 			if err := client.RemovePostgresMember(ctx, args[0], args[1]); err != nil {
 				return err

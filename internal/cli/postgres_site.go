@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"grange/internal/admin"
 	"grange/internal/admin/adminclient"
 	"grange/internal/apps/postgres"
 	"grange/internal/apps/postgres/pgsite"
@@ -30,7 +29,10 @@ for Patroni, pgBackRest and systemd. It starts nothing. The node on this machine
 needs etcd.listen.
 
 Run it again after an upgrade of Grange or a rotation of secrets. It remembers
-the directories and the user, and stops if somebody has edited one of its files.`,
+the directories and the user, and stops if somebody has edited one of its files.
+
+After a full restore, the first member restores the cluster's backups, unless its
+own data directory is newer. Other data directories are renamed, never deleted.`,
 	}
 	flags := c.Flags()
 	flags.StringVar(&chosen.ConfigDir, "config-dir", "", postgresConfigDirHelp)
@@ -50,33 +52,34 @@ the directories and the user, and stops if somebody has edited one of its files.
 		if err != nil {
 			return err
 		}
-		version, err := layout.ServerVersion(ctx)
+		machine, err := layout.Describe(ctx)
 		if err != nil {
 			return err
 		}
-		settings, err := client.JoinPostgres(ctx, cluster.Name, admin.PostgresJoin{Version: version})
+		settings, err := client.JoinPostgres(ctx, cluster.Name, machine)
 		if err != nil {
 			return err
 		}
-		member := pgsite.Member{Settings: settings, Layout: layout}
-		if err := member.ApplyPasswords(ctx); err != nil {
-			return err
-		}
-		changes, err := member.Install(force)
+		done, err := pgsite.Configure(ctx, settings, layout, force)
 		if err != nil {
 			return err
 		}
-		return a.show(map[string]any{"member": settings.Member, "files": changes},
-			func(w io.Writer) { writeFileChanges(w, postgres.UnitName(cluster.Name), changes) })
+		return a.show(done, func(w io.Writer) { writeConfigured(w, postgres.UnitName(cluster.Name), done) })
 	})
 	return c
 }
 
-func writeFileChanges(w io.Writer, unit string, changes []pgsite.FileChange) {
-	for _, change := range changes {
+func writeConfigured(w io.Writer, unit string, done pgsite.Configured) {
+	for _, change := range done.Files {
 		fmt.Fprintf(w, "%s\t%s\n", change.Action, change.Path)
 	}
-	if slices.ContainsFunc(changes, func(c pgsite.FileChange) bool { return c.Action != "unchanged" }) {
+	if done.KeptData {
+		fmt.Fprintln(w, "\nThe data directory on this machine is newer than the backups, and is the database again.")
+	}
+	if done.SetAside != "" {
+		fmt.Fprintf(w, "\nThe former data directory is not used, and is kept as %s.\n", done.SetAside)
+	}
+	if slices.ContainsFunc(done.Files, func(c pgsite.FileChange) bool { return c.Action != "unchanged" }) {
 		fmt.Fprintf(w, "\nNow run:\n\n    sudo systemctl daemon-reload\n    sudo systemctl enable %s\n"+
 			"    sudo systemctl reload-or-restart %[1]s\n", unit)
 	}
@@ -200,5 +203,22 @@ second copy of the cluster.`,
 		return a.show(map[string]any{"databases": databases}, func(w io.Writer) {
 			fmt.Fprintf(w, "The backups can be restored, with the databases %s.\n", strings.Join(databases, ", "))
 		})
+	})
+}
+
+func (a *app) postgresRepairArchiveCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "repair-archive NAME SEGMENT", Short: "Archive a WAL segment that pgBackRest has refused",
+		Args: exactly("NAME", "SEGMENT"),
+		Long: `Resolve a conflict between a WAL segment and another version of it in the archive.
+PostgreSQL runs this command by itself. The archive keeps the complete version,
+and both are kept in wal-conflicts in the state directory.`,
+	}
+	return onPostgresMember(c, func(ctx context.Context, member *pgsite.Member, args []string) error {
+		outcome, err := member.RepairArchive(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		return a.show(map[string]string{"outcome": outcome}, func(w io.Writer) { fmt.Fprintln(w, outcome) })
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"grange/internal/admin"
 	"grange/internal/apps/postgres"
 	"grange/internal/cluster/catalog"
+	"grange/internal/lib/id"
 	"grange/internal/netx/frontend"
 	"grange/internal/netx/route"
 	"grange/internal/node/status"
@@ -22,11 +23,27 @@ import (
 func (n *node) openPostgres(context.Context) error {
 	n.postgres = &postgres.Service{
 		Store: n.store, Catalog: n.catalog, LocalSite: n.postgresSite, ReloadRoutes: n.routes.Reload,
+		NodeZones: nodeZones, Logger: n.log,
 		FailingUpstreams: func(ctx context.Context, routes []*route.TCP) []postgres.RouteUpstream {
 			return status.FailingUpstreams(status.DescribeTCPRoutes(ctx, n.routes.Router, n.members.State(), routes))
 		},
 	}
+	n.run("PostgreSQL's replication modes", restartAfterPanic("PostgreSQL replication", func(ctx context.Context) error {
+		return n.postgres.RunReplicationModes(ctx, func() bool { return n.leads(id.SystemGroup) })
+	}))
+	n.run("PostgreSQL watchdog", restartAfterPanic("PostgreSQL watchdog", func(ctx context.Context) error {
+		return n.postgres.RunWatchdog(ctx, n.dir.Node.String())
+	}))
 	return nil
+}
+
+func nodeZones(v catalog.View) (map[string]string, error) {
+	nodes, err := v.Nodes()
+	zones := map[string]string{}
+	for _, member := range nodes {
+		zones[member.ID.String()] = member.Zone
+	}
+	return zones, err
 }
 
 // watchPostgres registers the metrics of the PostgreSQL clusters.

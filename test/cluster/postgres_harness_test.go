@@ -30,6 +30,7 @@ type postgresStatus struct {
 	State       string
 	Phase       string
 	Primary     string
+	StrictSync  bool   `json:"strict_sync"`
 	SyncStandby string `json:"sync_standby"`
 	Members     []struct {
 		Zone, State string
@@ -115,6 +116,21 @@ func (db *postgresCluster) addDatabase(name string, flags ...string) string {
 // sql runs a statement from a site, and returns its rows with "|" between the columns.
 func (db *postgresCluster) sql(s *appSite, url, statement string) (string, error) {
 	return s.run(db.env, filepath.Join(db.binDir, "psql"), "-XAtqw", url, "-c", statement)
+}
+
+// superuser runs a statement on the primary, from a member. A failure ends the test.
+func (db *postgresCluster) superuser(s *appSite, statement string) string {
+	db.t.Helper()
+	out, err := db.command(s, "exec", "--", "psql", "-XAtqw", "-c", statement)
+	must(db.t, err)
+	return out
+}
+
+// drill restores the backups in a temporary server at a member.
+func (db *postgresCluster) drill(s *appSite) {
+	db.t.Helper()
+	_, err := db.command(s, "drill")
+	must(db.t, err)
 }
 
 // status asks a site's node about the cluster.

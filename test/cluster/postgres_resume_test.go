@@ -32,4 +32,5 @@ func TestResumedPatroniCannotTakeTheLeaderKeyBack(t *testing.T) {
 		t.Errorf("the primary is at %s, want %s", primary.Zone(), successor.Zone())
 	}
 	writers.check()
+	writers.checkRestore()
 }

@@ -46,4 +46,6 @@ func TestPostgresFollowsARotationOfItsPasswordsAndTheCA(t *testing.T) {
 	db.awaitHealthy()
 	_, err = db.sql(c.sites[0], address, "CREATE TABLE notes (n int)")
 	must(t, err)
+	db.runBackupTimers()
+	db.drill(c.sites[0])
 }

@@ -74,6 +74,40 @@ func TestPostgresSurvivesTheLossOfASite(t *testing.T) {
 	if runsLongPart(t, "loss of the majority") {
 		loseMajority(db, writers)
 	}
+	if runsLongPart(t, "power cut at all sites") {
+		losePower(db, writers)
+	}
+	writers.checkRestore()
+}
+
+// losePower crashes the primary too, whose Patroni then forgets which segments were archived. Once they are old enough
+// to be recycled, PostgreSQL offers them all again, with whatever the failovers have left among them.
+func losePower(db *postgresCluster, writers *rowWriters) {
+	for _, s := range db.sites {
+		s.pause()
+	}
+	for _, s := range db.sites {
+		s.kill()
+	}
+	for _, s := range db.sites {
+		must(db.t, s.Launch(db.t.Context()))
+	}
+	for _, s := range db.sites {
+		must(db.t, s.Serving(db.t.Context()))
+		for _, p := range s.programs {
+			p.start()
+		}
+	}
+	db.awaitHealthy()
+	writers.awaitCommits(db.sites, time.Now())
+	for range 20 { // more than wal_keep_size
+		db.superuser(db.sites[0], "SELECT pg_logical_emit_message(true, 'test', ''), pg_switch_wal()")
+	}
+	db.superuser(db.sites[0], "CHECKPOINT")
+	writers.check()
+	for s, p := range db.patroni {
+		db.t.Logf("pgBackRest has refused %d segments at site %d", strings.Count(p.log(), "ERROR: [045]"), s.Number)
+	}
 }
 
 // loseMajority leaves the synchronous standby alone, the one member that could be promoted.
@@ -302,10 +336,24 @@ func (w *rowWriters) awaitCommits(sites []*appSite, after time.Time) (last time.
 // check fails if the database lacks an acknowledged row, or if a primary has acknowledged a statement that was sent
 // after its successor had acknowledged one. Each promotion begins a timeline.
 func (w *rowWriters) check() {
+	w.db.t.Helper()
+	w.checkRows(w.acknowledged(), w.url)
+}
+
+// checkRestore has the timers take their backup, restores it, and fails if the copy lacks an acknowledged row.
+func (w *rowWriters) checkRestore() {
+	w.db.t.Helper()
+	w.db.runBackupTimers()
+	restored, rows := w.db.addDatabase("restored"), w.acknowledged()
+	_, err := w.db.command(w.db.syncStandby(), "restore-database", "numbers", "--into", "restored")
+	must(w.db.t, err)
+	w.checkRows(rows, restored)
+}
+
+func (w *rowWriters) checkRows(rows []acknowledgedRow, address string) {
 	t := w.db.t
 	t.Helper()
-	rows := w.acknowledged()
-	out, err := w.db.sql(w.db.sites[0], w.url, "SELECT writer, number FROM rows")
+	out, err := w.db.sql(w.db.sites[0], address, "SELECT writer, number FROM rows")
 	must(t, err)
 	stored := map[string]bool{}
 	for line := range strings.Lines(out) {

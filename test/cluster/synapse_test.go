@@ -204,4 +204,7 @@ func TestSynapseKeepsEveryMessageWhenItsSiteIsLost(t *testing.T) {
 	}, func(survivor *appSite) {
 		member.checkMessages(t, survivor, append(clients.acknowledged(), 0))
 	})
+	db.awaitHealthy()
+	db.runBackupTimers()
+	db.drill(c.sites[0])
 }

@@ -63,7 +63,7 @@ func (s *Server) removePostgres(r *http.Request) error {
 }
 
 func (s *Server) joinPostgres(r *http.Request, join admin.PostgresJoin) (postgres.SiteSettings, error) {
-	return s.o.Postgres.Join(r.Context(), r.PathValue("cluster"), join.Version)
+	return s.o.Postgres.Join(r.Context(), r.PathValue("cluster"), join)
 }
 
 func (s *Server) removePostgresMember(r *http.Request) error {

@@ -18,6 +18,7 @@ import (
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
 	"grange/internal/store"
+	"grange/internal/store/db"
 	"grange/internal/store/storetest"
 )
 
@@ -222,6 +223,32 @@ func TestNodeThatNoClientCallsFollowsKeyspacesWithLeases(t *testing.T) {
 		time.Sleep(11 * time.Second)
 		dead.want(0, 3)
 	})
+}
+
+func TestRestoreKeepsTheRegistrationOfABucketThatIsYetToCome(t *testing.T) {
+	parts := storetest.New(t)
+	s := New(Options{Store: parts.Store, Catalog: parts.Catalog})
+	check(t, s.register(t.Context(), 77))
+	check(t, db.RawSetting(store.RestoreSetting).Set(t.Context(), parts.Catalog, "", new([]byte(`"a backup"`))))
+	if deleted, _ := s.unregisterIfDeleted(t.Context(), 77); deleted || !s.isRegistered(77) {
+		t.Error("the restored leases would never expire")
+	}
+}
+
+func TestEditRevokesLeasesAndWritesInOneRevision(t *testing.T) {
+	parts := storetest.New(t)
+	n := startNodes(t, parts)[0]
+	_, err := n.Grant(t.Context(), n, &etcdpb.LeaseGrantRequest{ID: 1, TTL: 1000})
+	check(t, err)
+	n.put("a", 1, 1)
+	n.put("b", 1, 1)
+	n.put("c", 1, 0)
+	b, err := parts.Store.AnyBucket(t.Context(), "config")
+	check(t, err)
+	check(t, Edit(t.Context(), parts.Store, b, "", func([]KeyValue) Changes {
+		return Changes{RevokeLeases: true, Delete: []string{"a", "c"}, Put: map[string]string{"d": "1"}}
+	}))
+	n.want(1, 5)
 }
 
 func TestReadIsOneBarrierAndWriteAddsOneProposal(t *testing.T) {

@@ -101,21 +101,27 @@ func List(ctx context.Context, s *store.Store, b *catalog.Bucket, prefix string)
 			return err
 		}
 		t := &transaction{source: tx, root: root, reserve: unlimited}
-		return t.scan(ctx, prefixRange(prefix), 0, func(kv *etcdpb.KeyValue) error {
-			list = append(list, KeyValue{
-				Key: kv.GetKey(), Value: kv.GetValue(), CreateRevision: kv.GetCreateRevision(),
-				ModRevision: kv.GetModRevision(), Version: kv.GetVersion(), Lease: kv.GetLease(),
-			})
-			if len(list) == maxListedKeys {
-				return db.StopScan
-			}
-			return t.hold(weight(kv))
-		})
+		list, err = t.list(ctx, prefix)
+		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("list the keyspace of %s: %w", b.Name, err)
 	}
 	return list, nil
+}
+
+func (t *transaction) list(ctx context.Context, prefix string) (list []KeyValue, err error) {
+	err = t.scan(ctx, prefixRange(prefix), 0, func(kv *etcdpb.KeyValue) error {
+		list = append(list, KeyValue{
+			Key: kv.GetKey(), Value: kv.GetValue(), CreateRevision: kv.GetCreateRevision(),
+			ModRevision: kv.GetModRevision(), Version: kv.GetVersion(), Lease: kv.GetLease(),
+		})
+		if len(list) == maxListedKeys {
+			return db.StopScan
+		}
+		return t.hold(weight(kv))
+	})
+	return list, err
 }
 
 func prefixRange(prefix string) keyRange {

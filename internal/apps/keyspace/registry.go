@@ -14,6 +14,7 @@ import (
 	"grange/internal/lib/format"
 	"grange/internal/lib/id"
 	"grange/internal/lib/panics"
+	"grange/internal/store"
 	"grange/internal/store/db"
 )
 
@@ -60,6 +61,9 @@ func (s *Service) unregisterIfDeleted(ctx context.Context, b id.Bucket) (deleted
 		return false, fmt.Errorf("read the catalog: %w", err)
 	}
 	if _, err := v.Bucket(b); !errors.Is(err, catalog.ErrNotFound) {
+		return false, err
+	}
+	if err := store.CheckNoRestore(v); err != nil { // a restore brings the setting before the bucket
 		return false, err
 	}
 	if s.isRegistered(b) {

@@ -145,9 +145,7 @@ func (s *Service) authorizeCommit(ctx context.Context, c Caller, p db.Partition)
 
 // commit runs f for an access key, or for the node itself if keyID is empty.
 func (s *Service) commit(ctx context.Context, keyID string, p db.Partition, f func(*transaction) error) error {
-	committer := s.committers.GetOrCreate(keyID, func() *db.Committer {
-		return &db.Committer{RootKey: rootKey, LeaseKey: commitLockKey, LeaseValue: []byte{1}}
-	})
+	committer := s.committers.GetOrCreate(keyID, newCommitter)
 	err := committer.Run(ctx, p, func(tx *db.Txn) error {
 		root, err := readRoot(ctx, tx)
 		if err != nil {
@@ -165,6 +163,10 @@ func (s *Service) commit(ctx context.Context, keyID string, p db.Partition, f fu
 		return ErrTooManyChanges
 	}
 	return err
+}
+
+func newCommitter() *db.Committer {
+	return &db.Committer{RootKey: rootKey, LeaseKey: commitLockKey, LeaseValue: []byte{1}}
 }
 
 func unlimited(int) error { return nil }

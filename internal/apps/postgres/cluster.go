@@ -2,7 +2,9 @@
 //
 // Grange replicates no database. A cluster gets a bucket, which holds Patroni's keys and pgBackRest's repository; an
 // access key; passwords; and TCP routes, one to the primary and two to each member. [Service] keeps these, and reads
-// the cluster's state from the bucket. Package pgsite turns [SiteSettings] into the files of one machine.
+// the cluster's state from the bucket. It also does what Patroni leaves undone: it resets a cluster that has lost all
+// its members, lets a single member commit alone, and replaces a primary that answers but does not write. Package
+// pgsite turns [SiteSettings] into the files of one machine.
 package postgres
 
 import (
@@ -47,6 +49,8 @@ type clusterRecord struct {
 	Version int            `json:"version,omitempty"`
 	Members []memberRecord `json:"members,omitempty"`
 	Source  *RestoreSource `json:"source,omitempty"`
+	// FormerAccessKeyID is the key from before the last reset, which needs format 6.
+	FormerAccessKeyID string `json:"former_access_key_id,omitempty"`
 	// Removed marks a cluster of which only the bucket with the backups is left.
 	Removed bool `json:"removed,omitempty"`
 }
@@ -96,8 +100,10 @@ func refusal(kind phrase.Kind, format string, args ...any) error {
 
 func (c *clusterRecord) bucketName() string { return "pg-" + c.Name }
 
-// accountName has a space, which the account of a person or group cannot have.
-func (c *clusterRecord) accountName() string { return "PostgreSQL " + c.Name }
+// accountPrefix has a space, which the account of a person or group cannot have.
+const accountPrefix = "PostgreSQL "
+
+func (c *clusterRecord) accountName() string { return accountPrefix + c.Name }
 
 // serverPort and apiPort are where PostgreSQL and Patroni listen on each member's machine.
 func (c *clusterRecord) serverPort() int { return c.Port + 1 }

@@ -9,8 +9,9 @@ import (
 func Kinds() userdata.Kinds {
 	return userdata.Kinds{userdata.ClusterKind(userdata.Kind{
 		Name: "postgres", Title: "PostgreSQL clusters",
-		Storage:  userdata.Storage{Settings: []db.Schema{clusters}},
-		Export:   userdata.LeftOut("use pg_dump"),
-		Rotation: userdata.Secrets{passwordSecret},
+		Storage:      userdata.Storage{Settings: []db.Schema{clusters}},
+		Export:       userdata.LeftOut("use pg_dump"),
+		Rotation:     userdata.Secrets{passwordSecret},
+		AfterRestore: resetAfterRestore, DrillBucket: drillRepository,
 	})}
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"grange/internal/apps/keyspace"
 	"grange/internal/cluster/catalog"
 )
 
@@ -22,6 +21,12 @@ type patroniState struct {
 	configured bool
 	strictSync bool
 	paused     bool
+	// relaxed says that Grange has turned strictSync off for a single member.
+	relaxed bool
+	// stalled says that the leader's node has seen it fail to write.
+	stalled bool
+	// setAside are the members that keep a data directory from before a reset.
+	setAside []string
 }
 
 type patroniMember struct {
@@ -32,16 +37,11 @@ type patroniMember struct {
 }
 
 func (s *Service) readPatroni(ctx context.Context, b *catalog.Bucket, cluster string) (patroniState, error) {
-	prefix := "/service/" + cluster + "/"
-	entries, err := keyspace.List(ctx, s.Store, b, prefix)
+	keys, err := s.readKeys(ctx, b, cluster)
 	if err != nil {
-		return patroniState{}, fmt.Errorf("read Patroni's keys: %w", err)
+		return patroniState{}, err
 	}
-	values := map[string][]byte{}
-	for _, entry := range entries {
-		values[strings.TrimPrefix(string(entry.Key), prefix)] = entry.Value
-	}
-	return parsePatroni(values), nil
+	return parsePatroni(keys.values), nil
 }
 
 // parsePatroni reads the keys below a cluster's prefix. A value that it cannot read counts as the bad case.
@@ -57,8 +57,11 @@ func parsePatroni(values map[string][]byte) patroniState {
 				state: text, primary: fields["role"] == "master" || fields["role"] == "primary",
 				position: int64(position), timeline: int64(timeline),
 			}
+		} else if name, ok := strings.CutPrefix(key, setAsideKeys); ok {
+			state.setAside = append(state.setAside, name)
 		}
 	}
+	state.stalled = state.leader != "" && string(values[stalledKey]) == strings.TrimPrefix(state.leader, restartPrefix)
 	sync := jsonFields(values["sync"])
 	if names, ok := sync["sync_standby"].(string); ok && sync["leader"] == state.leader {
 		state.syncStandbys = strings.Split(names, ",")
@@ -67,6 +70,7 @@ func parsePatroni(values map[string][]byte) patroniState {
 	state.configured = len(values["config"]) > 0
 	state.strictSync = isOn(config["synchronous_mode"]) && isOn(config["synchronous_mode_strict"])
 	state.paused = isOn(config["pause"])
+	state.relaxed = isOn(config[relaxedField])
 	return state
 }
 

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -70,8 +71,14 @@ type ClusterReport struct {
 	SyncStandby string `json:"sync_standby,omitempty"`
 	// Paused is Patroni's maintenance mode, in which it does not fail over.
 	Paused bool `json:"paused,omitempty"`
-	// StrictSync is false if an operator has turned strict synchronous replication off.
-	StrictSync bool        `json:"strict_sync"`
+	// Stalled says that the primary answers, and has failed to write for about 10 seconds or more.
+	Stalled bool `json:"stalled,omitempty"`
+	// StrictSync is false if strict synchronous replication is off. CommitsAlone says that this is no operator's choice:
+	// the cluster has one member, or its second one has not caught up yet.
+	StrictSync   bool `json:"strict_sync"`
+	CommitsAlone bool `json:"commits_alone,omitempty"`
+	// SingleZone says that all nodes are in one zone, so that there can be no second member.
+	SingleZone bool        `json:"single_zone,omitempty"`
 	LastBackup *BaseBackup `json:"last_backup,omitempty"`
 	// RestorableFrom is the earliest time that a restore can reach.
 	RestorableFrom *time.Time   `json:"restorable_from,omitempty"`
@@ -94,6 +101,8 @@ type MemberReport struct {
 	Timeline int64  `json:"timeline,omitempty"`
 	// LagBytes is how much WAL a standby lacks, from positions that members publish every few seconds.
 	LagBytes *int64 `json:"lag_bytes,omitempty"`
+	// HasDataSetAside says that the machine keeps a data directory from before a restore, which may be newer.
+	HasDataSetAside bool `json:"has_data_set_aside,omitempty"`
 }
 
 // Reports describes all clusters. It also answers without a majority: the clusters are then those that this node
@@ -177,6 +186,9 @@ func (s *Service) report(ctx context.Context, v catalog.View, c *clusterRecord) 
 		r.Phase = PhaseRemoved
 		return r
 	}
+	if zones, err := s.NodeZones(v); err == nil {
+		r.SingleZone = len(slices.Compact(slices.Sorted(maps.Values(zones)))) == 1
+	}
 	r.addMembers(c, state, s.FailingUpstreams(ctx, c.routes()))
 	if r.Primary != "" && r.BackupError == "" {
 		r.PendingWAL = pendingSegments(state.members[state.leader].position, r.LastWAL)
@@ -194,6 +206,8 @@ func (r *ClusterReport) addMembers(c *clusterRecord, state patroniState, failing
 	}
 	r.Paused = state.paused
 	r.StrictSync = state.strictSync
+	r.CommitsAlone = state.relaxed && !state.strictSync
+	r.Stalled = state.stalled
 	for i, m := range c.Members {
 		live, isThere := state.members[m.Name]
 		member := &r.Members[i]
@@ -215,6 +229,7 @@ func (r *ClusterReport) addMembers(c *clusterRecord, state patroniState, failing
 		default:
 			member.State = MemberStandby
 		}
+		member.HasDataSetAside = slices.Contains(state.setAside, m.Name)
 	}
 	for i, m := range r.Members {
 		if r.Primary != "" && (m.State == MemberStandby || m.State == MemberSyncStandby) {

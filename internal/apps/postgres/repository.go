@@ -53,6 +53,7 @@ func (w *ArchivedWAL) segmentNumber() int64 {
 type repositoryState struct {
 	backups []BaseBackup // the oldest first
 	lastWAL *ArchivedWAL
+	archive string // the prefix of the WAL archive
 }
 
 // restorableFrom is the end of the oldest backup. There must be one.
@@ -72,11 +73,12 @@ func (s *Service) readRepository(ctx context.Context, b *catalog.Bucket, stanza 
 	if err != nil {
 		return repositoryState{}, fmt.Errorf("parse backup.info: %w", err)
 	}
-	lastWAL, err := s.lastArchived(ctx, b, "archive/"+stanza+"/"+archiveID+"/")
+	archive := "archive/" + stanza + "/" + archiveID + "/"
+	lastWAL, err := s.lastArchived(ctx, b, archive)
 	if err != nil {
 		return repositoryState{}, fmt.Errorf("list the WAL archive: %w", err)
 	}
-	return repositoryState{backups: backups, lastWAL: lastWAL}, nil
+	return repositoryState{backups: backups, lastWAL: lastWAL, archive: archive}, nil
 }
 
 func (s *Service) readObject(ctx context.Context, b *catalog.Bucket, key string) (string, error) {
@@ -134,6 +136,8 @@ func parseBackupInfo(text string) (backups []BaseBackup, archiveID string, err e
 
 // segmentFile matches a whole segment with its checksum, and neither a partial one nor a backup's label.
 var segmentFile = regexp.MustCompile(`^([0-9A-F]{24})-[0-9a-f]{40}`)
+
+var segmentName = regexp.MustCompile(`^[0-9A-F]{24}$`)
 
 // lastArchived finds the last segment of the highest timeline that has one; nil if there is none.
 func (s *Service) lastArchived(ctx context.Context, b *catalog.Bucket, prefix string) (*ArchivedWAL, error) {

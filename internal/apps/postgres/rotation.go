@@ -17,7 +17,7 @@ var passwordSecret = userdata.Secret{
 	InUse: userdata.IfAny(clusters, func(c *clusterRecord) bool { return !c.Removed }), Rotate: rotatePasswords,
 }
 
-// rotatePasswords changes the records only. No node can log in to a database: see pgsite.Member.ApplyPasswords.
+// rotatePasswords changes the records only: see pgsite.Member.ApplyPasswords.
 func rotatePasswords(ctx context.Context, r userdata.Rotation) (steps []string, _ error) {
 	v, err := r.Catalog.Read(ctx)
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -28,6 +28,9 @@ type Service struct {
 	FailingUpstreams func(context.Context, []*route.TCP) []RouteUpstream
 	// ReloadRoutes makes this node serve changed routes.
 	ReloadRoutes func(context.Context)
+	// NodeZones returns the zone of each node that is in the cluster, by its id.
+	NodeZones func(catalog.View) (map[string]string, error)
+	Logger    *slog.Logger
 
 	mu struct {
 		sync.Mutex
@@ -77,6 +80,8 @@ type SiteSettings struct {
 	Passwords       Passwords      `json:"passwords"`
 	RetentionDays   int            `json:"retention_days"`
 	Source          *RestoreSource `json:"source,omitempty"`
+	// Data is set if the machine's data directory is from before a reset.
+	Data DataVerdict `json:"data,omitempty"`
 }
 
 // find reads a cluster's record behind a barrier.
@@ -221,13 +226,21 @@ func (s *Service) setSource(ctx context.Context, v catalog.View, c *clusterRecor
 	return nil
 }
 
-// provision makes the key, its account and the bucket, and then marks the record as complete.
-func (s *Service) provision(ctx context.Context, c *clusterRecord) error {
+// createAccessKey makes the record's key and its account, unless they exist.
+func (s *Service) createAccessKey(ctx context.Context, c *clusterRecord) error {
 	_, secret := catalog.DrawKey()
 	_, _, err := s.Catalog.ImportKey(ctx, c.AccessKeyID, secret,
 		catalog.KeyOptions{Name: c.accountName(), Account: c.accountName()})
 	if err != nil && !errors.Is(err, catalog.ErrExists) {
 		return fmt.Errorf("create the access key: %w", err)
+	}
+	return nil
+}
+
+// provision makes the key, its account and the bucket, and then marks the record as complete.
+func (s *Service) provision(ctx context.Context, c *clusterRecord) error {
+	if err := s.createAccessKey(ctx, c); err != nil {
+		return err
 	}
 	v, err := s.Catalog.Read(ctx)
 	if err != nil {
@@ -281,100 +294,8 @@ func (s *Service) SetRetention(ctx context.Context, name string, days int) error
 	return err
 }
 
-// Join makes this node's machine a member, unless it is one, and returns its settings. version is the major version of
-// PostgreSQL on that machine.
-func (s *Service) Join(ctx context.Context, name string, version int) (SiteSettings, error) {
-	site, err := s.LocalSite(ctx)
-	if err != nil {
-		return SiteSettings{}, err
-	}
-	if version < minVersion {
-		return SiteSettings{}, refusal(phrase.Invalid, "PostgreSQL %d is too old: %d or later is needed", version, minVersion)
-	}
-	var member memberRecord
-	c, err := s.update(ctx, name, func(c *clusterRecord) (err error) {
-		c.Version = cmp.Or(c.Version, version)
-		if c.Version != version {
-			return refusal(phrase.Invalid, "%s runs PostgreSQL %d, and this machine has %d: install postgresql-%[2]d",
-				name, c.Version, version)
-		}
-		member, err = c.addMember(site.Node, site.Zone, time.Now().UTC())
-		return err
-	})
-	if err != nil {
-		return SiteSettings{}, err
-	}
-	if err := s.applyRoutes(ctx, name); err != nil {
-		return SiteSettings{}, err
-	}
-	v, err := s.Catalog.Read(ctx)
-	if err != nil {
-		return SiteSettings{}, fmt.Errorf("read the catalog: %w", err)
-	}
-	key, err := v.AccessKey(c.AccessKeyID)
-	if err != nil {
-		return SiteSettings{}, fmt.Errorf("read the access key of %s: %w", name, err)
-	}
-	bucket, err := c.findBucket(v)
-	if err != nil {
-		return SiteSettings{}, fmt.Errorf("find the bucket of %s: %w", name, err)
-	}
-	return SiteSettings{
-		Cluster: name, Member: member.Name, Site: site, PrimaryPort: c.Port, ServerPort: c.serverPort(),
-		APIPort: c.apiPort(), ServerRoutePort: c.serverRoutePort(member.Number), APIRoutePort: c.apiRoutePort(member.Number),
-		Bucket: bucket.Name, AccessKeyID: key.ID, SecretAccessKey: key.Secret, Passwords: c.Passwords,
-		RetentionDays: c.RetentionDays, Source: c.Source,
-	}, nil
-}
-
-// checkStopped fails while Patroni runs on one of the members.
-func (s *Service) checkStopped(ctx context.Context, v catalog.View, c *clusterRecord, members []memberRecord) error {
-	bucket, err := c.findBucket(v)
-	if errors.Is(err, catalog.ErrNotFound) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	state, err := s.readPatroni(ctx, bucket, c.Name)
-	if err != nil {
-		return err
-	}
-	for _, m := range members {
-		if _, running := state.members[m.Name]; running {
-			return refusal(phrase.InUse, "Patroni still runs in zone %q: run \"systemctl disable --now %s\" there, and "+
-				"try again in half a minute", m.Zone, UnitName(c.Name))
-		}
-	}
-	return nil
-}
-
 // UnitName is the name of the systemd unit that runs a cluster's member, without its suffix.
 func UnitName(cluster string) string { return "grange-postgres-" + cluster }
-
-// RemoveMember forgets the stopped member of a zone, and removes its routes.
-func (s *Service) RemoveMember(ctx context.Context, name, zone string) error {
-	v, c, err := s.find(ctx, name)
-	if err != nil {
-		return err
-	}
-	inZone := func(m memberRecord) bool { return m.Zone == zone }
-	i := slices.IndexFunc(c.Members, inZone)
-	if i < 0 {
-		return refusal(phrase.NotFound, "%s has no member in zone %.40q", name, zone)
-	}
-	if err := s.checkStopped(ctx, v, c, c.Members[i:i+1]); err != nil {
-		return err
-	}
-	_, err = s.update(ctx, name, func(c *clusterRecord) error {
-		c.Members = slices.DeleteFunc(c.Members, inZone)
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	return s.applyRoutes(ctx, name)
-}
 
 // Remove takes a stopped cluster out of service: its routes, passwords and access key go. The bucket with the backups
 // stays, and the record with it, unless deleteBackups is set.

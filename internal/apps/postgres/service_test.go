@@ -23,7 +23,16 @@ func serviceAt(parts *storetest.Parts, node, zone string) *Service {
 		Store: parts.Store, Catalog: parts.Catalog, ReloadRoutes: func(context.Context) {},
 		LocalSite:        func(context.Context) (LocalSite, error) { return LocalSite{Node: node, Zone: zone}, nil },
 		FailingUpstreams: func(context.Context, []*route.TCP) []RouteUpstream { return nil },
+		NodeZones:        nodesNamed("node", "other", "Lyon", "lyon!", "Saint-Étienne", "brest", "a", "b", "c"),
 	}
+}
+
+func nodesNamed(names ...string) func(catalog.View) (map[string]string, error) {
+	zones := map[string]string{}
+	for _, name := range names {
+		zones[name] = name
+	}
+	return func(catalog.View) (map[string]string, error) { return zones, nil }
 }
 
 func must(t *testing.T, err error) {
@@ -89,7 +98,7 @@ func TestMembersThatJoinAtOnceAllGetRoutes(t *testing.T) {
 	for i, zone := range []string{"Lyon", "lyon!", "Saint-Étienne"} {
 		joins.Go(func() {
 			var err error
-			if settings[i], err = serviceAt(parts, zone, zone).Join(ctx, "main", 15); err != nil {
+			if settings[i], err = serviceAt(parts, zone, zone).Join(ctx, "main", JoinOptions{Version: 15}); err != nil {
 				t.Error(err)
 			}
 		})
@@ -109,20 +118,20 @@ func TestMembersThatJoinAtOnceAllGetRoutes(t *testing.T) {
 	if settings[0].Member == settings[1].Member || settings[2].Member != "saint_etienne" {
 		t.Errorf("the members are %s, %s and %s", settings[0].Member, settings[1].Member, settings[2].Member)
 	}
-	again, err := serviceAt(parts, "Lyon", "Lyon").Join(ctx, "main", 15)
+	again, err := serviceAt(parts, "Lyon", "Lyon").Join(ctx, "main", JoinOptions{Version: 15})
 	if err != nil || again != settings[0] {
 		t.Errorf("joining again gave other settings (%v)", err)
 	}
-	_, err = s.Join(ctx, "main", 15)
+	_, err = s.Join(ctx, "main", JoinOptions{Version: 15})
 	wantRefusal(t, err, "another machine")
-	_, err = serviceAt(parts, "brest", "brest").Join(ctx, "main", 17)
+	_, err = serviceAt(parts, "brest", "brest").Join(ctx, "main", JoinOptions{Version: 17})
 	wantRefusal(t, err, "install postgresql-15")
 
 	must(t, s.RemoveMember(ctx, "main", "Lyon"))
 	if routes, _ := readRoutes(parts.Catalog.View()); len(routes) != 5 || len(routes[0].Upstreams) != 2 {
 		t.Errorf("after a member's removal the routes are %+v", routes)
 	}
-	_, err = s.Join(ctx, "main", 15)
+	_, err = s.Join(ctx, "main", JoinOptions{Version: 15})
 	must(t, err)
 }
 
@@ -170,11 +179,11 @@ func TestInterruptedCreateIsFinishedByTheNextOne(t *testing.T) {
 		return nil
 	})
 	must(t, err)
-	_, err = s.Join(ctx, "main", 15)
+	_, err = s.Join(ctx, "main", JoinOptions{Version: 15})
 	wantRefusal(t, err, "interrupted")
 	wantRefusal(t, s.Create(ctx, CreateOptions{Name: "main", Port: 6000}), "other options")
 	must(t, s.Create(ctx, CreateOptions{Name: "main"}))
-	_, err = s.Join(ctx, "main", 15)
+	_, err = s.Join(ctx, "main", JoinOptions{Version: 15})
 	must(t, err)
 }
 
@@ -183,7 +192,7 @@ func TestRemovalKeepsTheBackupsUntilItIsToldOtherwise(t *testing.T) {
 	s := serviceAt(parts, "node", "zone")
 	ctx := t.Context()
 	must(t, s.Create(ctx, CreateOptions{Name: "main"}))
-	settings, err := s.Join(ctx, "main", 15)
+	settings, err := s.Join(ctx, "main", JoinOptions{Version: 15})
 	must(t, err)
 	putBackups(t, s, "main")
 
@@ -199,7 +208,7 @@ func TestRemovalKeepsTheBackupsUntilItIsToldOtherwise(t *testing.T) {
 	if !errors.Is(err, catalog.ErrNotFound) || routes != nil {
 		t.Errorf("the key (%v) or the routes (%v) are left", err, routes)
 	}
-	_, err = s.Join(ctx, "main", 15)
+	_, err = s.Join(ctx, "main", JoinOptions{Version: 15})
 	wantRefusal(t, err, "removed")
 	wantRefusal(t, s.Create(ctx, CreateOptions{Name: "main"}), "backups of a removed cluster")
 

@@ -6,6 +6,7 @@
 package userdata
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,6 +14,7 @@ import (
 
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/id"
+	"grange/internal/store"
 )
 
 // Kind is one kind of stored data.
@@ -37,6 +39,13 @@ type Kind struct {
 	Erase EraseDuty
 	// Rotation replaces the secrets in the kind's sealed settings, or says that there are none.
 	Rotation RotationDuty
+
+	// AfterRestore, if set, adapts the kind to the new cluster at the end of a full restore, which may be repeated. It
+	// returns notes for the operator.
+	AfterRestore func(context.Context, *store.Store, *catalog.Client) ([]string, error)
+	// DrillBucket, if set, is given each bucket that the drill has read. It checks that what the kind keeps in it would
+	// restore, and counts the parts of that: 0 for a bucket that is not the kind's.
+	DrillBucket func(context.Context, *store.Store, catalog.View, *catalog.Bucket) (int64, error)
 }
 
 // Kinds are all kinds of a node. A duty is carried out in their order.

@@ -220,7 +220,23 @@ func (d *drill) drillBucket(ctx context.Context, from *catalog.Bucket, m *backup
 	if err != nil {
 		d.fail(declared.Service, fmt.Errorf("bucket %s: %w", b.Name, err))
 	}
+	d.drillKinds(ctx, v, b)
 	d.place = drillPlace{Bucket: from.ID}
 	d.checkpoint(ctx)
 	return ctx.Err()
+}
+
+// drillKinds lets the kinds check what they keep in a bucket, such as a database's own backups.
+func (d *drill) drillKinds(ctx context.Context, v catalog.View, b *catalog.Bucket) {
+	for _, k := range d.o.Kinds {
+		if k.DrillBucket == nil {
+			continue
+		}
+		parts, err := k.DrillBucket(ctx, d.o.Store, v, b)
+		if err != nil {
+			d.fail(k.Title, fmt.Errorf("bucket %s: %w", b.Name, err))
+		} else if parts > 0 {
+			d.service(k.Title).Opened += parts
+		}
+	}
 }

@@ -173,6 +173,16 @@ func (r *restore) all(ctx context.Context) error {
 	if err := r.keys(ctx); err != nil {
 		return fmt.Errorf("restore access keys: %w", err)
 	}
+	for _, k := range r.o.Kinds {
+		if k.AfterRestore == nil {
+			continue
+		}
+		notes, err := k.AfterRestore(ctx, r.o.Store, r.o.Catalog)
+		if err != nil {
+			return fmt.Errorf("restore %s: %w", k.Title, err)
+		}
+		r.out.Notes = append(r.out.Notes, notes...)
+	}
 	if hasPeople {
 		entry := audit.Entry{Action: audit.BackupRestored, Detail: string(r.out.From)}
 		if err := r.peopleIn().AuditLog().Record(ctx, people.Actor{}, entry); err != nil {

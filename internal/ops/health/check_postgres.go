@@ -63,8 +63,16 @@ func (c *PostgresCluster) add(f Finding) {
 func (c *PostgresCluster) checkRoles() {
 	unit := postgres.UnitName(c.Name)
 	switch {
+	case len(c.Members) == 0:
+		c.add(Found(Critical, "postgres-no-primary.no-member", c.Name).Advise("do.postgres-configure", c.Name, unit))
+		return
+	case c.Stalled:
+		c.add(Found(Critical, "postgres-stalled", c.Name).Advise("do.postgres-check-disk", unit))
 	case c.Primary == "":
 		c.add(Found(Critical, "postgres-no-primary", c.Name).Advise("do.postgres-promote", unit))
+	case c.CommitsAlone && len(c.Members) > 1:
+		c.add(Found(Degraded, "postgres-not-strict.joining", c.Name).Advise("do.postgres-start-standby", unit))
+	case c.CommitsAlone:
 	case !c.StrictSync:
 		c.add(Found(Degraded, "postgres-not-strict", c.Name).Advise("do.postgres-strict", c.Name))
 	case c.SyncStandby == "":
@@ -73,7 +81,7 @@ func (c *PostgresCluster) checkRoles() {
 	if c.Paused {
 		c.add(Found(Degraded, "postgres-paused", c.Name).Advise("do.postgres-resume", c.Name))
 	}
-	if len(c.Members) < failoverMembers {
+	if len(c.Members) < failoverMembers && !c.SingleZone {
 		c.add(Found(Degraded, "postgres-few-members", c.Name, len(c.Members)).Advise("do.postgres-configure", c.Name, unit))
 	}
 }
@@ -86,6 +94,10 @@ func (c *PostgresCluster) checkMembers() {
 		}
 	}
 	for _, m := range c.Members {
+		if m.HasDataSetAside {
+			c.add(Found(Degraded, "postgres-data-set-aside", c.Name, m.Zone).About(c.Name+" "+m.Zone).
+				Advise("do.postgres-data-set-aside", c.Name))
+		}
 		var f Finding
 		switch {
 		case m.State == postgres.MemberGone:

@@ -42,6 +42,8 @@ func TestEachTroubleOfPostgresHasItsFinding(t *testing.T) {
 		"degraded postgres-backup-unknown":   func(r *report) { r.BackupError = "damaged" },
 		"degraded postgres-backup-old":       func(r *report) { r.LastBackup.Ended = now.Add(-49 * time.Hour) },
 		"degraded postgres-archive-stuck":    func(r *report) { r.ArchiveStuck = true },
+		"critical postgres-stalled":          func(r *report) { r.Stalled = true },
+		"degraded postgres-data-set-aside":   func(r *report) { r.Members[1].HasDataSetAside = true },
 		"checking postgres-backup-first": func(r *report) {
 			r.LastBackup = nil
 			r.Members[0].Joined = now
@@ -73,5 +75,17 @@ func TestUnknownPostgresEndsNoAlertAndReplacesThoseOfItsRoutes(t *testing.T) {
 	}
 	if !s.hides(alert.Finding{Kind: "postgres-member-gone", Subject: "main b"}) {
 		t.Error("an alert about a member would end because its state is unknown")
+	}
+}
+
+func TestPostgresIsHealthyOnTheOnlyMachine(t *testing.T) {
+	r := wellPostgres(time.Now())
+	r.Members = r.Members[:1]
+	r.SyncStandby = ""
+	r.StrictSync = false
+	r.CommitsAlone = true
+	r.SingleZone = true
+	if c := JudgePostgres(r, time.Now()); c.State != Healthy {
+		t.Errorf("got %+v", c.Findings)
 	}
 }

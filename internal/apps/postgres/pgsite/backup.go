@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"time"
 )
@@ -50,10 +52,13 @@ func (m *Member) Backup(ctx context.Context, o BackupOptions) (string, error) {
 		return "", err
 	}
 	kind, due := nextBackup(stored, timeline, time.Now())
-	if o.IfDue && !due {
+	marker := filepath.Join(m.Layout.StateDir, fullBackupFile)
+	_, err = os.Stat(marker)
+	isMarked := err == nil
+	if o.IfDue && !due && !isMarked {
 		return "", nil
 	}
-	if o.Full {
+	if o.Full || isMarked {
 		kind = "full"
 	}
 	if len(stored) == 0 {
@@ -61,8 +66,16 @@ func (m *Member) Backup(ctx context.Context, o BackupOptions) (string, error) {
 			return "", fmt.Errorf("create the repository: %w", err)
 		}
 	}
+	if len(stored) > 0 {
+		m.fillArchiveGap(ctx, stored[len(stored)-1].Archive.Stop, timeline)
+	}
 	if _, err := m.backrest(ctx, "backup", "--type="+kind); err != nil {
 		return "", fmt.Errorf("take the backup: %w", err)
+	}
+	if isMarked {
+		if err := os.Remove(marker); err != nil {
+			return "", fmt.Errorf("note the full backup: %w", err)
+		}
 	}
 	return kind, nil
 }

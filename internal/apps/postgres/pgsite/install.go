@@ -66,7 +66,14 @@ func (d templateData) BackrestCommand() string {
 	return fmt.Sprintf("%s --config=%s/pgbackrest.conf --stanza=%s", d.Backrest, d.ConfigDir, d.Cluster)
 }
 
-// RestoreCommand fills the first member's data directory from another cluster's repository.
+// ArchiveCommand archives a segment. Grange is called only if pgBackRest fails, so that a rollback of Grange does not
+// stop the archiving. Patroni also runs the command, without a shell.
+func (d templateData) ArchiveCommand() string {
+	return fmt.Sprintf(`/bin/sh -c '%s archive-push "$0" || exec %s postgres repair-archive %s "$0" --config-dir %s' %%p`,
+		d.BackrestCommand(), d.Grange, d.Cluster, d.ConfigDir)
+}
+
+// RestoreCommand fills the first member's data directory from a repository.
 func (d templateData) RestoreCommand() string {
 	command := fmt.Sprintf("%s --config=%s/pgbackrest-source.conf --stanza=%s restore", d.Backrest, d.ConfigDir,
 		d.Source.Cluster)
@@ -173,6 +180,9 @@ func (m *Member) Install(force bool) ([]FileChange, error) {
 	if info, err := os.Stat(m.Layout.StateDir); err != nil || int(info.Sys().(*syscall.Stat_t).Uid) != uid {
 		return nil, fmt.Errorf("%s has content and does not belong to %s: choose a new directory in it",
 			m.Layout.StateDir, m.Layout.User)
+	}
+	if err := m.markData(); err != nil {
+		return nil, fmt.Errorf("write %s: %w", accessKeyFile, err)
 	}
 	for i, f := range files {
 		if changes[i].Action == "replaced" {

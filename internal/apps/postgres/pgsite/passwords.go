@@ -22,6 +22,9 @@ func (m *Member) ApplyPasswords(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if installed.Settings.AccessKeyID != m.Settings.AccessKeyID { // after a reset, the bootstrap sets them
+		return nil
+	}
 	if _, err := m.sql(ctx, "SELECT 1"); err == nil {
 		return nil
 	}

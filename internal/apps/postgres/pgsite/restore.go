@@ -18,6 +18,8 @@ const (
 	maxClockSkew = time.Minute
 )
 
+var errNoBackup = errors.New("there is no base backup yet: see \"grange postgres backup\"")
+
 // RestoreDatabase copies a database as it was at a time into the existing, empty database into of the live cluster. The
 // role owner gets that database and all in it. If the copy fails, into stays empty. It works on any member whose
 // state directory has space for a second copy of the whole cluster.
@@ -28,7 +30,15 @@ func (m *Member) RestoreDatabase(ctx context.Context, database, into, owner stri
 	if err := m.checkEmpty(ctx, into, owner); err != nil {
 		return err
 	}
-	return m.withServerAt(ctx, at, func(connection []string) error {
+	stored, err := m.listBackups(ctx)
+	if err != nil {
+		return err
+	}
+	stored, err = backupsBefore(stored, at)
+	if err != nil {
+		return err
+	}
+	return m.withServerAt(ctx, stored, at, func(connection []string) error {
 		found, err := m.sql(ctx, fmt.Sprintf("SELECT 1 FROM pg_database WHERE datname = '%s'", database), connection...)
 		if err != nil {
 			return fmt.Errorf("ask the restored server: %w", err)
@@ -43,7 +53,14 @@ func (m *Member) RestoreDatabase(ctx context.Context, database, into, owner stri
 // Drill restores the present state from the backups in a temporary server, and reads every table there. It returns the
 // names of the databases.
 func (m *Member) Drill(ctx context.Context) (databases []string, err error) {
-	err = m.withServerAt(ctx, time.Now(), func(connection []string) error {
+	stored, err := m.listBackups(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(stored) == 0 {
+		return nil, errNoBackup
+	}
+	err = m.withServerAt(ctx, stored[len(stored)-1:], time.Now(), func(connection []string) error {
 		list, err := m.sql(ctx, "SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY 1",
 			connection...)
 		if err != nil {
@@ -66,40 +83,35 @@ func (m *Member) Drill(ctx context.Context) (databases []string, err error) {
 	return databases, err
 }
 
-// withServerAt is withTemporaryServer for the cluster's state at a time.
-func (m *Member) withServerAt(ctx context.Context, at time.Time, use func(connection []string) error) error {
-	stored, err := m.listBackups(ctx)
-	if err != nil {
-		return err
-	}
-	label, err := backupBefore(stored, at)
-	if err != nil {
-		return err
-	}
+// withServerAt is withTemporaryServer for the cluster's state at a time. It starts from the last of the backups that
+// fits: their ends are rounded down to seconds, so only PostgreSQL can tell.
+func (m *Member) withServerAt(
+	ctx context.Context, backups []storedBackup, at time.Time, use func(connection []string) error,
+) error {
 	target := at.UTC().Format("2006-01-02 15:04:05.999999") + "+00"
 	if err := m.archiveCommitAfter(ctx, target); err != nil {
 		return err
 	}
-	options := []string{"--set=" + label, "--type=time", "--target=" + target, "--target-action=promote"}
-	return m.withTemporaryServer(ctx, options, use)
-}
-
-// backupBefore chooses the last backup that had ended at a time. Their ends are rounded down to seconds, so one that
-// ended within the last second is only taken if there is no other.
-func backupBefore(stored []storedBackup, at time.Time) (label string, _ error) {
-	if len(stored) == 0 {
-		return "", errors.New("there is no base backup yet: see \"grange postgres backup\"")
-	}
-	for _, b := range slices.Backward(stored) {
-		if b.Timestamp.Stop < at.Unix() {
-			return b.Label, nil
+	for _, b := range slices.Backward(backups) {
+		options := []string{"--set=" + b.Label, "--type=time", "--target=" + target, "--target-action=promote"}
+		if err := m.withTemporaryServer(ctx, options, use); !errors.Is(err, errBackupTooLate) {
+			return err
 		}
 	}
-	if stored[0].Timestamp.Stop == at.Unix() {
-		return stored[0].Label, nil
+	return fmt.Errorf("the backups do not reach back to %s: %w", at.Format(time.RFC3339), errBackupTooLate)
+}
+
+// backupsBefore returns the backups that had ended at a time. It fails if there is none.
+func backupsBefore(stored []storedBackup, at time.Time) ([]storedBackup, error) {
+	if len(stored) == 0 {
+		return nil, errNoBackup
 	}
-	return "", fmt.Errorf("the backups do not reach back to %s: the oldest ended at %s", at.Format(time.RFC3339),
-		time.Unix(stored[0].Timestamp.Stop, 0).In(at.Location()).Format(time.RFC3339))
+	before := slices.DeleteFunc(slices.Clone(stored), func(b storedBackup) bool { return b.Timestamp.Stop > at.Unix() })
+	if len(before) == 0 {
+		return nil, fmt.Errorf("the backups do not reach back to %s: the oldest ended at %s", at.Format(time.RFC3339),
+			time.Unix(stored[0].Timestamp.Stop, 0).In(at.Location()).Format(time.RFC3339))
+	}
+	return before, nil
 }
 
 // archiveCommitAfter has the primary commit after a time, and archive that. Recovery stops at the first later commit,

@@ -82,6 +82,8 @@ func (m *Member) startTemporaryServer(ctx context.Context, dir string, connectio
 	})
 }
 
+var errBackupTooLate = errors.New("the base backup ended after that time")
+
 var fatalLine = regexp.MustCompile(`(?m)(?:FATAL|PANIC):  (.*)$`)
 
 // explainRecovery returns the reason why a server has stopped, as its log gives it.
@@ -90,7 +92,9 @@ func explainRecovery(log []byte, otherwise error) error {
 		switch reason := string(match[1]); reason {
 		case "the database system is starting up", "the database system is not accepting connections":
 		case "recovery ended before configured recovery target was reached":
-			return errors.New("the WAL archive has a gap before that time, as a primary leaves that is lost")
+			return errors.New("the WAL archive has a gap between the last base backup and that time")
+		case "requested recovery stop point is before consistent recovery point":
+			return errBackupTooLate
 		default:
 			return errors.New(reason)
 		}

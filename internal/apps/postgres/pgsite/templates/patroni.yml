@@ -31,6 +31,7 @@ bootstrap:
     primary_start_timeout: 15
     primary_stop_timeout: 15
     synchronous_mode: true
+    # Grange turns this off while the cluster has only one member.
     synchronous_mode_strict: true
     # Only the synchronous standby is promoted, and it has every acknowledged commit however much else it lacks.
     maximum_lag_on_failover: 1099511627776
@@ -88,7 +89,7 @@ postgresql:
     - grange {{.User}} replicator
   parameters:
     unix_socket_directories: {{.StateDir}}
-    archive_command: {{.BackrestCommand}} archive-push %p
+    archive_command: {{quote .ArchiveCommand}}
   recovery_conf:
     restore_command: {{.BackrestCommand}} archive-get %f %p
   create_replica_methods: [pgbackrest, basebackup]
