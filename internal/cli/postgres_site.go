@@ -7,10 +7,11 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
-	"grange/internal/admin"
 	"grange/internal/admin/adminclient"
 	"grange/internal/apps/postgres"
 	"grange/internal/apps/postgres/pgsite"
@@ -28,7 +29,10 @@ for Patroni, pgBackRest and systemd. It starts nothing. The node on this machine
 needs etcd.listen.
 
 Run it again after an upgrade of Grange or a rotation of secrets. It remembers
-the directories and the user, and stops if somebody has edited one of its files.`,
+the directories and the user, and stops if somebody has edited one of its files.
+
+After a full restore, the first member restores the cluster's backups, unless its
+own data directory is newer. Other data directories are renamed, never deleted.`,
 	}
 	flags := c.Flags()
 	flags.StringVar(&chosen.ConfigDir, "config-dir", "", postgresConfigDirHelp)
@@ -48,33 +52,34 @@ the directories and the user, and stops if somebody has edited one of its files.
 		if err != nil {
 			return err
 		}
-		version, err := layout.ServerVersion(ctx)
+		machine, err := layout.Describe(ctx)
 		if err != nil {
 			return err
 		}
-		settings, err := client.JoinPostgres(ctx, cluster.Name, admin.PostgresJoin{Version: version})
+		settings, err := client.JoinPostgres(ctx, cluster.Name, machine)
 		if err != nil {
 			return err
 		}
-		member := pgsite.Member{Settings: settings, Layout: layout}
-		if err := member.ApplyPasswords(ctx); err != nil {
-			return err
-		}
-		changes, err := member.Install(force)
+		done, err := pgsite.Configure(ctx, settings, layout, force)
 		if err != nil {
 			return err
 		}
-		return a.show(map[string]any{"member": settings.Member, "files": changes},
-			func(w io.Writer) { writeFileChanges(w, postgres.UnitName(cluster.Name), changes) })
+		return a.show(done, func(w io.Writer) { writeConfigured(w, postgres.UnitName(cluster.Name), done) })
 	})
 	return c
 }
 
-func writeFileChanges(w io.Writer, unit string, changes []pgsite.FileChange) {
-	for _, change := range changes {
+func writeConfigured(w io.Writer, unit string, done pgsite.Configured) {
+	for _, change := range done.Files {
 		fmt.Fprintf(w, "%s\t%s\n", change.Action, change.Path)
 	}
-	if slices.ContainsFunc(changes, func(c pgsite.FileChange) bool { return c.Action != "unchanged" }) {
+	if done.KeptData {
+		fmt.Fprintln(w, "\nThe data directory on this machine is newer than the backups, and is the database again.")
+	}
+	if done.SetAside != "" {
+		fmt.Fprintf(w, "\nThe former data directory is not used, and is kept as %s.\n", done.SetAside)
+	}
+	if slices.ContainsFunc(done.Files, func(c pgsite.FileChange) bool { return c.Action != "unchanged" }) {
 		fmt.Fprintf(w, "\nNow run:\n\n    sudo systemctl daemon-reload\n    sudo systemctl enable %s\n"+
 			"    sudo systemctl reload-or-restart %[1]s\n", unit)
 	}
@@ -150,5 +155,70 @@ A timer does this every day and after each failover.`,
 				fmt.Fprintf(w, "Took a %s backup.\n", kind)
 			}
 		})
+	})
+}
+
+func (a *app) postgresRestoreDatabaseCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "restore-database NAME DATABASE --into DATABASE",
+		Short: "Copy one database from the backups into an empty one", Args: exactly("NAME", "DATABASE"),
+		Long: `Restore the backups in a temporary server on this member, and copy one database
+from it into an empty one that "add-database" has made. The state directory
+needs space for a second copy of the cluster.`,
+	}
+	into := c.Flags().String("into", "", "the empty `DATABASE`, whose user gets all tables")
+	target := c.Flags().String("time", "", "restore the state at `TIME`, in RFC 3339 (default: now)")
+	return onPostgresMember(c, func(ctx context.Context, member *pgsite.Member, args []string) (err error) {
+		if *into == "" {
+			return usage("name an empty database with --into")
+		}
+		at := time.Now()
+		if c.Flags().Changed("time") {
+			at, err = parseRestoreTime(*target)
+		}
+		if err != nil {
+			return err
+		}
+		if err := member.RestoreDatabase(ctx, args[0], *into, *into, at); err != nil {
+			return err
+		}
+		return a.show(map[string]any{"database": *into, "time": at}, func(w io.Writer) {
+			fmt.Fprintf(w, "%s now has what %s had at %s.\n", *into, args[0], at.Format(time.RFC3339))
+		})
+	})
+}
+
+func (a *app) postgresDrillCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "drill NAME", Short: "Test the backups by restoring them in a temporary server", Args: exactly("NAME"),
+		Long: `Restore the last base backup and all WAL in a temporary server on this member,
+read every table, and delete the server. The state directory needs space for a
+second copy of the cluster.`,
+	}
+	return onPostgresMember(c, func(ctx context.Context, member *pgsite.Member, _ []string) error {
+		databases, err := member.Drill(ctx)
+		if err != nil {
+			return err
+		}
+		return a.show(map[string]any{"databases": databases}, func(w io.Writer) {
+			fmt.Fprintf(w, "The backups can be restored, with the databases %s.\n", strings.Join(databases, ", "))
+		})
+	})
+}
+
+func (a *app) postgresRepairArchiveCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "repair-archive NAME SEGMENT", Short: "Archive a WAL segment that pgBackRest has refused",
+		Args: exactly("NAME", "SEGMENT"),
+		Long: `Resolve a conflict between a WAL segment and another version of it in the archive.
+PostgreSQL runs this command by itself. The archive keeps the complete version,
+and both are kept in wal-conflicts in the state directory.`,
+	}
+	return onPostgresMember(c, func(ctx context.Context, member *pgsite.Member, args []string) error {
+		outcome, err := member.RepairArchive(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		return a.show(map[string]string{"outcome": outcome}, func(w io.Writer) { fmt.Fprintln(w, outcome) })
 	})
 }
