@@ -42,6 +42,11 @@ var helpGroups = map[string][]helpGroup{
 		{"Subscribers", "subscribers subscribe unsubscribe"},
 		{"Moderation", "held approve reject"},
 	},
+	"grange postgres": {
+		{"Clusters and members", "create configure status change remove-member remove"},
+		{"Databases", "add-database exec"},
+		{"Backups", "backup drill restore-database repair-archive"},
+	},
 	"grange site": {
 		{"Sites", "create list show domain password delete"},
 		{"Publishing", "deploy versions rollback"},

@@ -24,7 +24,9 @@ type Changes struct {
 
 // Edit reads the keys as List does, and commits the changes that decide returns if the keyspace is still the same.
 // Otherwise it calls decide again. It checks no rights, and needs no Service.
-func Edit(ctx context.Context, s *store.Store, b *catalog.Bucket, prefix string, decide func([]KeyValue) Changes) error {
+func Edit(
+	ctx context.Context, s *store.Store, b *catalog.Bucket, prefix string, decide func([]KeyValue) Changes,
+) error {
 	committer := newCommitter()
 	err := committer.Run(ctx, db.Partition{Store: s, Bucket: b, Key: Partition}, func(tx *db.Txn) error {
 		root, err := readRoot(ctx, tx)

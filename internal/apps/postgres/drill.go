@@ -120,7 +120,9 @@ func (s *Service) checkExists(ctx context.Context, b *catalog.Bucket, key string
 }
 
 // checkWAL fails unless the archive has every segment from a backup's first to its own last. It counts them.
-func (s *Service) checkWAL(ctx context.Context, b *catalog.Bucket, repo repositoryState, needs backupNeeds) (int64, error) {
+func (s *Service) checkWAL(
+	ctx context.Context, b *catalog.Bucket, repo repositoryState, needs backupNeeds,
+) (int64, error) {
 	entries, err := s.listDirectory(ctx, b, repo.archive)
 	if err != nil {
 		return 0, err

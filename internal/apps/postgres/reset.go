@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -63,8 +62,8 @@ func (s *Service) finishReset(ctx context.Context, c *clusterRecord) error {
 	if err := s.createAccessKey(ctx, c); err != nil {
 		return err
 	}
-	if err := s.Catalog.DeleteKey(ctx, c.FormerAccessKeyID); err != nil && !errors.Is(err, catalog.ErrNotFound) {
-		return fmt.Errorf("delete the former access key: %w", err)
+	if err := s.deleteAccessKeys(ctx, c.FormerAccessKeyID); err != nil {
+		return err
 	}
 	repo, err := s.readRepository(ctx, bucket, c.Name)
 	if err != nil {

@@ -115,7 +115,8 @@ func TestFirstSurvivorThatIsNewerThanTheArchiveKeepsItsData(t *testing.T) {
 	if !putKeys(t, a, nil).isInitialized() {
 		t.Error("an empty member could restore the backups, and have the survivor rewound")
 	}
-	if r, err := a.Report(t.Context(), "main"); err != nil || !r.Members[0].HasDataSetAside || r.Members[1].HasDataSetAside {
+	r, err := a.Report(t.Context(), "main")
+	if err != nil || !r.Members[0].HasDataSetAside || r.Members[1].HasDataSetAside {
 		t.Errorf("got %+v, %v", r.Members, err)
 	}
 	newer.AccessKeyID = join(t, b, nil).AccessKeyID

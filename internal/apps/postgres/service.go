@@ -237,6 +237,19 @@ func (s *Service) createAccessKey(ctx context.Context, c *clusterRecord) error {
 	return nil
 }
 
+// deleteAccessKeys deletes those of the keys that exist.
+func (s *Service) deleteAccessKeys(ctx context.Context, keyIDs ...string) error {
+	for _, keyID := range keyIDs {
+		if keyID == "" {
+			continue
+		}
+		if err := s.Catalog.DeleteKey(ctx, keyID); err != nil && !errors.Is(err, catalog.ErrNotFound) {
+			return fmt.Errorf("delete the access key %s: %w", keyID, err)
+		}
+	}
+	return nil
+}
+
 // provision makes the key, its account and the bucket, and then marks the record as complete.
 func (s *Service) provision(ctx context.Context, c *clusterRecord) error {
 	if err := s.createAccessKey(ctx, c); err != nil {
@@ -321,8 +334,8 @@ func (s *Service) Remove(ctx context.Context, name string, deleteBackups bool) e
 	if err != nil {
 		return err
 	}
-	if err := s.Catalog.DeleteKey(ctx, c.AccessKeyID); err != nil && !errors.Is(err, catalog.ErrNotFound) {
-		return fmt.Errorf("delete the access key: %w", err)
+	if err := s.deleteAccessKeys(ctx, c.FormerAccessKeyID, c.AccessKeyID); err != nil {
+		return err
 	}
 	if err := s.applyRoutes(ctx, name); err != nil {
 		return err

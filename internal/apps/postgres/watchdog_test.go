@@ -15,7 +15,12 @@ func TestStallLastsThroughARestartAndEndsWithAWrite(t *testing.T) {
 		outcome probeOutcome
 		want    int
 	}{
-		{probeDown, 0}, {probeStalled, 1}, {probeDown, 0}, {probeStalled, 1}, {probeStalled, 2}, {probeDown, 3},
+		{probeDown, 0},
+		{probeStalled, 1},
+		{probeDown, 0},
+		{probeStalled, 1},
+		{probeStalled, 2},
+		{probeDown, 3},
 		{probePassed, 0},
 	} {
 		s.observe(step.outcome)

@@ -1,6 +1,8 @@
 package backup_test
 
 import (
+	"context"
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -8,7 +10,9 @@ import (
 	"testing"
 
 	"grange/internal/calendar"
+	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/index/item"
+	"grange/internal/identity/userdata"
 	"grange/internal/lib/seal"
 	"grange/internal/mail/mailbox"
 	"grange/internal/ops/backup"
@@ -127,4 +131,27 @@ func TestWhatCannotBeDecryptedFailsTheBackupItsCheckAndItsDrill(t *testing.T) {
 	if got, err := found.read("papers", "thesis"); err != nil || string(got) != "words" {
 		t.Errorf("with the key: %q, %v", got, err)
 	}
+}
+
+func TestKindsHaveTheirPartInTheDrillAndInAFullRestore(t *testing.T) {
+	t.Parallel()
+	kinds := userdata.Kinds{{
+		Title: "databases",
+		DrillBucket: func(_ context.Context, _ *store.Store, _ catalog.View, b *catalog.Bucket) (int64, error) {
+			return 0, errors.New("no WAL in " + b.Name)
+		},
+		AfterRestore: func(ctx context.Context, into *store.Store, _ *catalog.Client) ([]string, error) {
+			_, err := into.AnyBucket(ctx, "wal")
+			return []string{"start the database"}, err
+		},
+	}}
+	w := newWorld(t, storetest.New(t), t.TempDir()).init()
+	w.o.Kinds = kinds
+	w.Parts.Bucket(t, "wal")
+	w.backup()
+	same(t, "failures", w.drill().Failures, []string{"databases: bucket wal: no WAL in wal"})
+
+	fresh := empty(t, w.dir)
+	fresh.o.Kinds = kinds
+	same(t, "notes", fresh.restore(backup.RestoreOptions{}).Notes, []string{"start the database"})
 }

@@ -35,6 +35,7 @@ import (
 	"time"
 
 	"grange/internal/lib/admission"
+	"grange/internal/lib/panics"
 	"grange/internal/lib/quorum"
 	"grange/internal/netx/route"
 )
@@ -204,6 +205,7 @@ var errDraining = errors.New("the node is stopping")
 func (p *Proxy) limitWait(giveUp context.CancelCauseFunc) (answered func() bool) {
 	waiting, endWait := context.WithCancel(context.Background())
 	detach := context.AfterFunc(p.leaving, func() {
+		defer panics.Recover("route drain", nil)
 		select {
 		case <-waiting.Done():
 		case <-time.After(maxDrainWait):

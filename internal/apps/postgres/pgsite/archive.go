@@ -79,6 +79,9 @@ func (m *Member) RepairArchive(ctx context.Context, file string) (string, error)
 	if !hasExitCode(err, duplicateError) {
 		return "", err
 	}
+	if strings.HasSuffix(name, ".partial") {
+		return name + " is archived in another version, and no restore reads either", nil
+	}
 	return m.resolveConflict(ctx, file)
 }
 
@@ -94,7 +97,7 @@ func (m *Member) resolveConflict(ctx context.Context, file string) (string, erro
 		return "", fmt.Errorf("make a directory for the conflict: %w", err)
 	}
 	// pg_waldump needs a segment's own name.
-	offered, archived := filepath.Join(kept, "offered", name[:24]), filepath.Join(kept, "archived", name[:24])
+	offered, archived := filepath.Join(kept, "offered", name), filepath.Join(kept, "archived", name)
 	if _, err := m.output(ctx, "", "cp", file, offered); err != nil {
 		return "", err
 	}

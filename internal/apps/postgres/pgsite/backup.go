@@ -93,7 +93,8 @@ func (m *Member) listBackups(ctx context.Context) ([]storedBackup, error) {
 		Backup []storedBackup
 		Status struct{ Code int }
 	}
-	if err := json.Unmarshal(out, &stanzas); err != nil || len(stanzas) != 1 || stanzas[0].Status.Code == unreadableStanza {
+	err = json.Unmarshal(out, &stanzas)
+	if err != nil || len(stanzas) != 1 || stanzas[0].Status.Code == unreadableStanza {
 		return nil, fmt.Errorf("list the backups: pgBackRest says %.400q", out)
 	}
 	return stanzas[0].Backup, nil

@@ -57,13 +57,17 @@ func (l Layout) describeData() (*postgres.DataDirectory, error) {
 	if err != nil {
 		return nil, err
 	}
-	// What cannot be read stays empty, and so the directory cannot count as the newest.
-	data := new(postgres.DataDirectory)
-	if state, err := os.OpenRoot(l.StateDir); err == nil {
-		defer state.Close()
-		keyID, _ := state.ReadFile(accessKeyFile)
-		data.AccessKeyID = strings.TrimSpace(string(keyID))
+	state, err := os.OpenRoot(l.StateDir)
+	if err != nil {
+		return nil, err
 	}
+	defer state.Close()
+	keyID, err := state.ReadFile(accessKeyFile)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	data := &postgres.DataDirectory{AccessKeyID: strings.TrimSpace(string(keyID))}
+	// What cannot be read stays empty, and so the directory cannot count as the newest.
 	if control, err := readStart(filepath.Join(dir, "global", "pg_control"), 8); err == nil {
 		data.SystemID = strconv.FormatUint(binary.NativeEndian.Uint64(control), 10)
 	}
