@@ -35,7 +35,8 @@ func TestSynonymsAreAcceptedOnlyWhereTheyCannotDiffer(t *testing.T) {
 	want := "account add, account remove, alert create, alert delete, bucket add, bucket remove, " +
 		"dns provider create, dns provider delete, dns record create, dns record delete, " +
 		"dns secondary create, dns secondary delete, dns zone create, dns zone delete, key add, key remove, " +
-		"kms key add, lease delete, login create, login remove, mail address create, mail address delete, " +
+		"kms key add, lease delete, " +
+		"lease snapshot add, lease snapshot remove, login create, login remove, mail address create, mail address delete, " +
 		"mail allow create, mail allow delete, mail domain create, mail domain delete, mail relay delete, person add, " +
 		"route create, route delete, site add, site remove, site domain create, site domain delete, " +
 		"token add, user add, user remove, user policy remove, webhook remove"
