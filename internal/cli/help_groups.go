@@ -17,7 +17,7 @@ var helpGroups = map[string][]helpGroup{
 		{"Mail", "mail list"},
 		{"Websites and DNS", "site route domain dns reach"},
 		{"S3 storage", "account user key bucket kms presign webhook"},
-		{"Applications with failover", "run lease postgres etcd"},
+		{"Applications with failover", "app run lease postgres etcd"},
 		{"Cluster", "node layout disk upgrade clock"},
 		{"Security", "secret token abuse"},
 		{"Backup and recovery", "backup restore keyfile recover generation"},
@@ -41,6 +41,11 @@ var helpGroups = map[string][]helpGroup{
 		{"Lists", "create show set delete import export"},
 		{"Subscribers", "subscribers subscribe unsubscribe"},
 		{"Moderation", "held approve reject"},
+	},
+	"grange app": {
+		{"Applications", "install list status logs recipe remove"},
+		{"Changes", "upgrade rollback restore"},
+		{"This machine", "enable disable agent supervise"},
 	},
 	"grange postgres": {
 		{"Clusters and members", "create configure status change remove-member remove"},

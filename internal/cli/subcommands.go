@@ -38,6 +38,7 @@ var suggestedCommands = map[string][]string{
 	"grange node remove":        {"forget"},
 	"grange person delete":      {"close", "erase"},
 	"grange person remove":      {"close", "erase"},
+	"grange app delete":         {"remove"},
 	"grange postgres add":       {"add-database", "configure", "create"},
 	"grange postgres delete":    {"remove-member", "remove"},
 	"grange recovery-key add":   {"create"}, // which supersedes the present key

@@ -149,6 +149,9 @@ func TestTheManualIsNoDiary(t *testing.T) {
 			continue // these record the alternatives that were tried
 		}
 		for _, found := range diaryPhrase.FindAllString(strings.Join(strings.Fields(text), " "), -1) {
+			if strings.EqualFold(found, "untried") && path.Dir(name) == "docs/apps" {
+				continue // a recipe's key, which its page repeats as a warning to operators
+			}
 			t.Errorf("%s has %q <- please state the fact, or add a row to docs/reference/tested.md", name, found)
 		}
 	}

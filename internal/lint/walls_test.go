@@ -52,7 +52,7 @@ var house = []tier{
 		packages: "web/site web/hostname files identity/people mail/mailbox mail/mta calendar association ops/backup " +
 			"ops/alert dns/dnszone dns/dnsprovider identity/audit identity/notify netx/webpush mail/lists identity/applogin " +
 			"apps/keyspace apps/clusterca apps/lease apps/postgres apps/runner apps/volume identity/userdata " +
-			"web/certificates ops/secrets identity/abuse ops/takedown",
+			"apps/recipe apps/application apps/apphost web/certificates ops/secrets identity/abuse ops/takedown",
 		callsStore: true,
 	},
 	{name: "the store", packages: "store"},

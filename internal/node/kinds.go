@@ -51,7 +51,7 @@ func (n *node) kinds() userdata.Kinds {
 		n.abuseBlocks.Kinds(),
 		n.affairs.Kinds(), books.Kinds(), vote.New(n.affairs).Kinds(), help.Kinds(),
 		n.certificates.Kinds(), n.dns.Kinds(), dnsprovider.Kinds(), adminserver.Kinds(n.store),
-		clusterca.Kinds(), keyspace.Kinds(), lease.Kinds(), postgres.Kinds(),
+		clusterca.Kinds(), keyspace.Kinds(), lease.Kinds(), postgres.Kinds(), n.apps.Kinds(),
 		alert.Kinds(), backup.Kinds(), keyrotation.Kinds(), clusterconfig.Kinds(), secrets.Kinds(),
 		userdata.Kinds{clusterState},
 	)

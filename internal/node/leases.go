@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"grange/internal/apps/application"
 	"grange/internal/apps/lease"
 	"grange/internal/lib/id"
 	"grange/internal/ops/health"
@@ -56,5 +57,11 @@ func (n *node) leaseFindings() []health.Finding {
 		names, _ := lease.Wanted(n.catalog.View()) // an unreadable catalog has its own finding
 		return health.CheckLeasesWithoutMajority(names)
 	}
-	return health.CheckLeases(n.leases.Problems(), len(n.members.State().Nodes))
+	findings := health.CheckLeases(n.leases.Problems(), len(n.members.State().Nodes))
+	for i, finding := range findings {
+		if application.Exists(n.catalog.View(), finding.Subject) {
+			findings[i] = finding.Advise("do.app-status", finding.Subject)
+		}
+	}
+	return findings
 }

@@ -105,11 +105,11 @@ func (n *node) start(ctx context.Context) error {
 		n.openMeta, n.applyRecovery, n.joinCluster, n.startGroups,
 		n.enterCluster, n.openBlocks,
 		n.startConfigCopy, n.openUpgrades, n.takeRole, n.shareBlocks, n.buildStore, n.openKeyRotation,
-		n.openMTA, n.declareKinds, n.openAlerts, n.startRepair,
+		n.openMTA, n.openApplications, n.declareKinds, n.openAlerts, n.startRepair,
 		n.startReachability, n.readTrustedProxies, n.openDAV, n.openConsole, n.openBackups, n.startWorkers,
 		n.startRoutes, n.openPostgres, n.firstStart, n.startMTA,
 		n.openDNS, n.startDNSProviders, n.openWeb, n.openLDAP, n.listenDNS, n.startLeases,
-		n.startKeyspaces, n.openReadiness, n.startTCPRoutes, n.serve,
+		n.startApplications, n.startKeyspaces, n.openReadiness, n.startTCPRoutes, n.serve,
 	} {
 		if err := step(ctx); err != nil {
 			return err

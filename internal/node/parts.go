@@ -16,6 +16,7 @@ import (
 	"grange/internal/admin/historyadmin"
 	"grange/internal/admin/upgradeadmin"
 	"grange/internal/admin/workeradmin"
+	"grange/internal/apps/application"
 	"grange/internal/apps/keyspace"
 	"grange/internal/apps/lease"
 	"grange/internal/apps/postgres"
@@ -209,6 +210,7 @@ type serviceParts struct {
 	keyspaces  *keyspace.Service // nil: the etcd API is off
 	leases     *lease.Service
 	postgres   *postgres.Service
+	apps       *application.Service
 
 	abuseBlocks  *abuse.Blocks
 	sites        *site.Sites

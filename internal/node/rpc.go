@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"grange/internal/admin/workeradmin"
+	"grange/internal/apps/application"
 	"grange/internal/cluster/block/remote"
 	"grange/internal/cluster/discovery"
 	"grange/internal/cluster/diskspace"
@@ -148,6 +149,7 @@ var deciders = map[string]bool{
 	recovery.MethodGo:           true,
 	workeradmin.Method:          true,
 	support.Method:              true,
+	application.Method:          true,
 	methodAlerts:                true,
 	clusterconfig.MethodRestart: true,
 	diskspace.MethodShortage:    true,

@@ -67,6 +67,7 @@ func (n *node) openAdminAPI() {
 		DescribeTCPRoutes: n.describeTCPRoutes,
 		Takedown:          n.newTakedown(),
 		SupportBundle:     n.support.Collect,
+		Applications:      n.apps,
 		Upgrades:          n.upgrades,
 		IsGateway:         func() bool { return !n.members.State().Decides(n.dir.Node) },
 		OwnHost:           n.urls.OwnHost, Hostnames: n.urls.Hostnames(), History: n.history.Gather,

@@ -42,8 +42,8 @@ func (n *node) takesMail(name, address string, mode smtp.Mode) frontend.Service 
 				secure = withSelfSigned(secure, n.c.MailHost)
 			}
 			return smtp.New(smtp.Options{
-				Issuer: n.urls.ConsoleURL(),
-				Mode:   mode, MTA: n.mta, Mailboxes: n.mailboxes, Spool: n.spool, Logger: f.Log, Host: n.c.MailHost,
+				Issuer: n.urls.ConsoleURL(), Applications: n.checkApplicationLogin,
+				Mode: mode, MTA: n.mta, Mailboxes: n.mailboxes, Spool: n.spool, Logger: f.Log, Host: n.c.MailHost,
 				MessageBytes: int64(n.c.MailMessageSize), TransfersMax: n.budget.requests / 6, TLS: secure,
 				Trusted: config.Networks(trusted), SpoolBytes: spoolBytes / 2,
 			})

@@ -98,6 +98,13 @@ func (c *Cluster) Address(service string) string {
 	return loopback(c.frontPorts + slices.Index(services, service))
 }
 
+// AdminToken is that of the node which serves the clients.
+func (c *Cluster) AdminToken() string {
+	token, err := os.ReadFile(c.nodes[0].dir + "/data/admin-token")
+	c.Must(err)
+	return strings.TrimSpace(string(token))
+}
+
 func (c *Cluster) runAt(n *nodeProcess, command string) (string, error) {
 	cmd := exec.CommandContext(c.Context(), c.Program, strings.Fields(command)...)
 	cmd.Env = n.environment("GRANGE_DATA_DIR="+n.dir+"/data", "GRANGE_BACKUP_PASSPHRASE="+Password)

@@ -33,7 +33,7 @@ var samples = slices.Concat(peopleSamples, fileSamples, mailSamples, calendarSam
 // newKinds are those that the earlier release cannot store.
 var newKinds = []string{
 	"mount-name", "file-star", "file-move", "file-index", "mail-shared-body", "operator-charter",
-	"secret-rotation", "abuse-block",
+	"secret-rotation", "abuse-block", "application",
 }
 
 // isolatedKinds have samples that make nodes use ACME or DNS, or send mail or push messages.

@@ -73,6 +73,7 @@ var clusterSamples = []kindSample{
 	{"cluster-ca", nil, command("etcd ca"), ""},
 	{"lease", command("run sample-app -- true"), command("lease list"), "sample-app"},
 	{"postgres", createPostgres, command("postgres status main --json"), `"pg-main"`},
+	{"application", installApplication, command("app status sample-chat"), "chat.example.com"},
 	{"etcd-key", etcd("put", `, "value": "`+inBase64("sample")+`"`), etcd("range", ""), inBase64("sample")},
 }
 
@@ -124,6 +125,14 @@ func migrateBucket(a *Association) string {
 
 func createPostgres(a *Association) string {
 	return command(fmt.Sprint("postgres create main --port ", newPortBlock()))(a)
+}
+
+// installApplication plays the agent of a machine, so that the installation is accepted. Nothing is started.
+func installApplication(a *Association) string {
+	token := "Bearer " + a.AdminToken()
+	a.OK(a.Request("admin", http.MethodPost, "/v1/app-agent", "{}", "Authorization", token))
+	return a.OK(a.Request("admin", http.MethodPost, "/v1/apps",
+		`{"name": "sample-chat", "host": "chat.example.com", "recipe": "jitsi"}`, "Authorization", token))
 }
 
 // etcd calls a method of the KV service for one key.

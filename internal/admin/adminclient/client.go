@@ -87,6 +87,9 @@ func (t *localTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 // Base is the address that the client calls.
 func (c *Client) Base() string { return c.base }
 
+// Equal reports whether two clients call the same address with the same token.
+func (c *Client) Equal(other *Client) bool { return c.base == other.base && c.token == other.token }
+
 // HasPersonalToken reports whether the client sends a person's admin token, and not a node's.
 func (c *Client) HasPersonalToken() bool { return strings.HasPrefix(c.token, people.AdminTokenPrefix) }
 

@@ -7,6 +7,7 @@ import (
 	"net/url"
 
 	"grange/internal/admin"
+	"grange/internal/apps/application"
 	"grange/internal/apps/lease"
 	"grange/internal/apps/postgres"
 	"grange/internal/calendar"
@@ -1299,6 +1300,78 @@ func (c *Client) ImportPoll(ctx context.Context, in calendar.PollMigration) (cal
 // List the paths that came from one source and were not changed since.
 func (c *Client) ImportedFiles(ctx context.Context, in admin.ImportedFilesQuery) (admin.ImportedFiles, error) {
 	return call(ctx, c, admin.OpImportedFiles, in, nil)
+}
+
+// Apps calls GET /v1/apps.
+// List the applications, the shipped recipes, and the machines that run applications.
+func (c *Client) Apps(ctx context.Context) (application.Overview, error) {
+	return fetch(ctx, c, admin.OpApps, nil)
+}
+
+// InstallApp calls POST /v1/apps.
+// Begin or repeat the installation of an application.
+func (c *Client) InstallApp(ctx context.Context, in application.InstallOptions) (application.Status, error) {
+	return call(ctx, c, admin.OpInstallApp, in, nil)
+}
+
+// App calls GET /v1/apps/{app}.
+// Get an application's status.
+func (c *Client) App(ctx context.Context, app string) (application.Status, error) {
+	return fetch(ctx, c, admin.OpApp, nil, app)
+}
+
+// AppLog calls GET /v1/apps/{app}/log.
+// Get the end of an application's log at a node or zone. The default is where it runs.
+func (c *Client) AppLog(ctx context.Context, app, site, lines string) (application.Log, error) {
+	return fetch(ctx, c, admin.OpAppLog, url.Values{"site": {site}, "lines": {lines}}, app)
+}
+
+// UpgradeApp calls POST /v1/apps/{app}/upgrade.
+// Begin an upgrade, which is reverted if the application does not pass its probes.
+func (c *Client) UpgradeApp(ctx context.Context, app string, in application.Source) (application.Status, error) {
+	return call(ctx, c, admin.OpUpgradeApp, in, nil, app)
+}
+
+// RollBackApp calls POST /v1/apps/{app}/rollback.
+// Begin the return to the release and the data from before the last change.
+func (c *Client) RollBackApp(ctx context.Context, app string, in admin.AppRollback) (application.Status, error) {
+	return call(ctx, c, admin.OpRollBackApp, in, nil, app)
+}
+
+// RestoreApp calls POST /v1/apps/{app}/restore.
+// Begin the return of an application's data to a time.
+func (c *Client) RestoreApp(ctx context.Context, app string, in admin.AppRestore) (application.Status, error) {
+	return call(ctx, c, admin.OpRestoreApp, in, nil, app)
+}
+
+// RemoveApp calls DELETE /v1/apps/{app}.
+// Stop and remove an application. Its data stays, unless delete_data repeats its name.
+func (c *Client) RemoveApp(ctx context.Context, app, delete_data string) error {
+	return errorOf(fetch(ctx, c, admin.OpRemoveApp, url.Values{"delete_data": {delete_data}}, app))
+}
+
+// SyncAppAgent calls POST /v1/app-agent.
+// Report how far this node's machine is, and get the applications that it should prepare.
+func (c *Client) SyncAppAgent(ctx context.Context, in application.AgentReport) (application.AgentOrders, error) {
+	return call(ctx, c, admin.OpSyncAppAgent, in, nil)
+}
+
+// AppAssignment calls GET /v1/apps/{app}/assignment.
+// Get all that starts an application, with its secrets. It is linearizable if fresh is true.
+func (c *Client) AppAssignment(ctx context.Context, app, fresh string) (application.Assignment, error) {
+	return fetch(ctx, c, admin.OpAppAssignment, url.Values{"fresh": {fresh}}, app)
+}
+
+// AdvanceApp calls POST /v1/apps/{app}/progress.
+// Report the end of a phase of an application's change, or of its first start.
+func (c *Client) AdvanceApp(ctx context.Context, app string, in application.Progress) error {
+	return errorOf(call(ctx, c, admin.OpAdvanceApp, in, nil, app))
+}
+
+// PinAppImage calls POST /v1/apps/{app}/images.
+// Report the digest of an application's image. The first report counts.
+func (c *Client) PinAppImage(ctx context.Context, app string, in application.Pin) error {
+	return errorOf(call(ctx, c, admin.OpPinAppImage, in, nil, app))
 }
 
 // GetEtcdCA calls GET /v1/etcd/ca.

@@ -180,6 +180,22 @@ func (s *Server) routes() []route {
 		handleOut(admin.OpDeleteLeaseSnapshot, s.deleteLeaseSnapshot),
 		handleOut(admin.OpRevertToLeaseSnapshot, s.revertToLeaseSnapshot),
 
+		// Applications of "grange app"
+		handleOut(admin.OpApps, s.listApps),
+		handle(admin.OpInstallApp, s.installApp),
+		handleOut(admin.OpApp, s.getApp),
+		handleOut(admin.OpAppLog, s.getAppLog),
+		handle(admin.OpUpgradeApp, s.upgradeApp),
+		handle(admin.OpRollBackApp, s.rollBackApp),
+		handle(admin.OpRestoreApp, s.restoreApp),
+		handleEmpty(admin.OpRemoveApp, s.removeApp),
+		handle(admin.OpSyncAppAgent, s.syncAppAgent),
+		handleOut(admin.OpAppAssignment, s.getAppAssignment),
+		handleIn(admin.OpAdvanceApp, s.advanceApp),
+		handleIn(admin.OpPinAppImage, s.pinAppImage),
+		handleRaw(admin.OpPutAppImage, http.HandlerFunc(s.putAppImage)),
+		handleRaw(admin.OpGetAppImage, http.HandlerFunc(s.getAppImage)),
+
 		// PostgreSQL clusters
 		handleOut(admin.OpPostgresClusters, s.listPostgres),
 		handle(admin.OpCreatePostgres, s.createPostgres),

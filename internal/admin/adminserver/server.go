@@ -14,6 +14,7 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/admin/garageapi"
+	"grange/internal/apps/application"
 	"grange/internal/apps/lease"
 	"grange/internal/apps/postgres"
 	"grange/internal/association"
@@ -116,6 +117,8 @@ type Options struct {
 	Lists     *lists.Service
 	Leases    *lease.Service
 	Postgres  *postgres.Service
+	// Applications are those of "grange app".
+	Applications *application.Service
 	// Calendars and Files are for migrations and exports.
 	Calendars *calendar.Service
 	Files     *files.Files
@@ -343,7 +346,8 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request, answer any, err 
 		s.fail(w, r, err)
 		return
 	}
-	if r.Method != http.MethodGet && !isLeasePoll(r) && r.Pattern != admin.OpRequestRestart.Pattern() {
+	if r.Method != http.MethodGet && !isLeasePoll(r) && r.Pattern != admin.OpRequestRestart.Pattern() &&
+		r.Pattern != admin.OpSyncAppAgent.Pattern() {
 		s.logChange(r)
 	}
 	if answer == nil {

@@ -28,6 +28,8 @@ type Status struct {
 	// Failures counts the holders in a row whose command ended by itself, and LastFailure tells how the last one did.
 	Failures    int
 	LastFailure string
+	// FailedNode is the node of that holder.
+	FailedNode string
 	// SnapshotRequests wait for a holder. SnapshotFailure tells why the last one failed, if it did.
 	SnapshotRequests []SnapshotRequest
 	SnapshotFailure  string
@@ -79,6 +81,7 @@ func (s *Service) status(ctx context.Context, name string, r *record) (Status, e
 	if r.SnapshotFailure != nil {
 		status.SnapshotFailure = r.SnapshotFailure.Failure
 	}
+	status.FailedNode = r.FailedNode
 	p, err := s.partition(ctx, name)
 	if err != nil {
 		return status, err

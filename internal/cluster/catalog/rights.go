@@ -24,7 +24,7 @@ var clusterSettings = []string{
 	"expelled/", "applicant/", "invitation/", "cluster/", "backup/schedule", RouteSettings, PeopleSettings,
 	"secret/journal/", "secret/oidc/", "secret/sftp/", AlertSettings,
 	"secret/dns/", "dns/records/", "dns/status/", "dns/node/",
-	DNSProviderSettings, LeaseSettings, PostgresSettings,
+	DNSProviderSettings, LeaseSettings, PostgresSettings, ApplicationSettings,
 }
 
 // served are the commands that every node may send, since clients and their keys need them. All others change the

@@ -49,6 +49,9 @@ const AlertSettings = "secret/alert/"
 // PostgresSettings begins the names of settings that describe PostgreSQL clusters, with their passwords.
 const PostgresSettings = "secret/postgres/"
 
+// ApplicationSettings begins the names of settings that describe applications, with their secrets.
+const ApplicationSettings = "secret/application/"
+
 // secretSettings begin the names of settings whose values are sealed. Every release reads the catalog and backups by
 // this rule, so it is part of the stored format and never grows: a new secret goes below "secret/".
 var secretSettings = []string{"session-key", "webhook/", "backup/schedule", "secret/"}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"grange/internal/apps/application"
 	"grange/internal/cluster/catalog"
 	"grange/internal/console/shell"
 	"grange/internal/identity/people"
@@ -31,16 +32,19 @@ func showHome(c *request) error {
 // programTile leads to another program of the association.
 type programTile struct{ Name, Host, URL string }
 
-// loadPrograms lists the OIDC clients that admit the requester, and the routes with a login that do. A route without a
-// login is left out: nothing says that it is meant for members.
+// loadPrograms lists the applications, OIDC clients and routes with a login that admit the requester. A route without
+// a login is left out: nothing says that it is meant for members.
 func loadPrograms(c *shell.Request) (any, error) {
 	clients, err := c.People.Clients(c.Ctx)
 	if err != nil {
 		return nil, err
 	}
-	var tiles []programTile
+	tiles, hiddenClients, err := applicationTiles(c)
+	if err != nil {
+		return nil, err
+	}
 	for _, client := range clients {
-		if u := startPage(client); u != nil && client.Admits(c.Person()) {
+		if u := startPage(client); u != nil && client.Admits(c.Person()) && !slices.Contains(hiddenClients, client.ID) {
 			tiles = append(tiles, programTile{Name: client.Name, Host: u.Hostname(), URL: u.String()})
 		}
 	}
@@ -83,13 +87,31 @@ func isWebsite(u *url.URL) bool {
 	return (u.Scheme == "https" || u.Scheme == "http") && u.Host != "" && !onDevice
 }
 
+// applicationTiles lists the applications that have no OIDC client, and the clients of those that do not run.
+func applicationTiles(c *shell.Request) (tiles []programTile, hiddenClients []string, _ error) {
+	scheme, _, _ := strings.Cut(c.BaseURL, "://")
+	err := c.People.MayAt(c.Ctx, c.Person(), func(v catalog.View, _ []string) error {
+		all, err := application.Tiles(v)
+		for _, a := range all {
+			if a.IsHidden {
+				hiddenClients = append(hiddenClients, a.ClientID)
+			} else if a.ClientID == "" {
+				tiles = append(tiles, programTile{Name: a.Title, Host: a.Host, URL: scheme + "://" + a.Host + a.StartPage})
+			}
+		}
+		return err
+	})
+	return tiles, hiddenClients, err
+}
+
 func routeTiles(c *shell.Request) (tiles []programTile, _ error) {
 	scheme, _, _ := strings.Cut(c.BaseURL, "://") // all hosts are behind the same reverse proxy as the console
 	err := c.People.MayAt(c.Ctx, c.Person(), func(v catalog.View, groups []string) error {
 		return v.EachSetting(route.Settings, func(s catalog.Setting) error {
 			// A route that a newer program wrote is left out.
 			r, err := route.Decode(s.Name, s.Value)
-			if err == nil && len(r.Login) > 0 && r.Admits(groups) && !strings.HasPrefix(r.Host, "*") {
+			if err == nil && len(r.Login) > 0 && r.Admits(groups) && !strings.HasPrefix(r.Host, "*") &&
+				!application.Exists(v, r.Lease) {
 				label, _, _ := strings.Cut(r.Host, ".")
 				name := cmp.Or(strings.Trim(r.Path, "/"), label)
 				tiles = append(tiles, programTile{Name: name, Host: r.Host, URL: scheme + "://" + r.Host + r.Path})

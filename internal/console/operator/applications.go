@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"grange/internal/admin"
+	"grange/internal/apps/application"
 	"grange/internal/apps/postgres"
 	"grange/internal/lib/panics"
 )
@@ -17,12 +18,13 @@ import (
 const listTimeout = 6 * time.Second
 
 type applicationsPage struct {
+	Apps      application.Overview
 	Databases []admin.PostgresCluster
 	Leases    []admin.Lease
 	// Routes leaves out those of the databases, whose members tell the same.
 	Routes []admin.TCPRoute
-	// LeasesUnknown and RoutesUnknown are set if the node cannot read the list now.
-	LeasesUnknown, RoutesUnknown bool
+	// AppsUnknown, LeasesUnknown and RoutesUnknown are set if the node cannot read the list now.
+	AppsUnknown, LeasesUnknown, RoutesUnknown bool
 }
 
 func showApplications(c *request) error {
@@ -38,6 +40,11 @@ func showApplications(c *request) error {
 		list, err := client.PostgresClusters(c.Ctx) // has a timeout of its own, and then says so
 		p.Databases = list.Clusters
 		return err
+	})
+	read(func() (err error) {
+		p.Apps, err = client.Apps(ctx)
+		p.AppsUnknown = err != nil
+		return unlessUnavailable(ctx, err)
 	})
 	read(func() error {
 		list, err := client.Leases(ctx)
@@ -57,6 +64,9 @@ func showApplications(c *request) error {
 		p.Routes = slices.DeleteFunc(p.Routes, func(r admin.TCPRoute) bool {
 			return postgres.OwnsRoute(database.Name, r.Name) && len(r.ListenErrors) == 0
 		})
+	}
+	for _, app := range p.Apps.Applications {
+		p.Leases = slices.DeleteFunc(p.Leases, func(l admin.Lease) bool { return l.Name == app.Name })
 	}
 	return c.Show("ops-applications", p)
 }

@@ -51,7 +51,7 @@ var routes = slices.Concat([]*route{
 	shell.Form("/routes/{host}", "", access.AdminManageSettings, saveHostRoute).AfterLogin(),
 	shell.Form("/routes/{host}", "delete", access.AdminManageSettings, removeHostRoute).AfterLogin(),
 },
-	alertRoutes, postRoutes, dnsRoutes, abuseRoutes,
+	alertRoutes, appRoutes, postRoutes, dnsRoutes, abuseRoutes,
 	procedure{stepInvite, stepAccept, stepApply, stepCopy}.routes("/cluster/grow"),
 	procedure{stepApply, stepCopy}.routes("/cluster/plan"),
 	procedure{stepRetire, stepApply, stepCopy, stepForget}.routes("/cluster/machines/{node}/drain"),

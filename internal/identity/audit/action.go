@@ -151,6 +151,17 @@ const (
 	RevertRequested           Action = "revert to snapshot requested"
 )
 
+// What is done about the applications of "grange app".
+const (
+	AppInstalled  Action = "application installed"
+	AppUpgraded   Action = "application upgrade requested"
+	AppRolledBack Action = "application rollback requested"
+	AppRestored   Action = "application restore requested"
+	AppRemoved    Action = "application removed"
+	AppDeleted    Action = "application data deleted"
+	AppLogRead    Action = "application log read"
+)
+
 // What is done about DNS.
 const (
 	DNSZoneAdded   Action = "dns zone added"

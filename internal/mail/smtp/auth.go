@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/emersion/go-sasl"
@@ -14,6 +15,7 @@ import (
 	"grange/internal/lib/admission"
 	"grange/internal/lib/quorum"
 	"grange/internal/mail/mailbox"
+	"grange/internal/mail/message"
 	"grange/internal/mail/mta/dsn"
 )
 
@@ -78,10 +80,9 @@ func (s *session) logIn(a people.Attempt) error {
 	return s.serve(func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 		defer cancel()
-		l, err := s.Mailboxes.LogIn(ctx, a)
+		err := s.checkLogin(ctx, a)
 		switch {
 		case err == nil:
-			s.login = l
 			admission.Permit(ctx)
 			return nil
 		case errors.Is(err, quorum.ErrUnavailable): // not the client's mistake
@@ -93,6 +94,36 @@ func (s *session) logIn(a people.Attempt) error {
 		}
 		return errLogInLater
 	})
+}
+
+// applicationLogin is the name and password with which an application has logged in.
+type applicationLogin struct{ name, password string }
+
+// checkLogin gives the session the login of a member or of an application.
+func (s *session) checkLogin(ctx context.Context, a people.Attempt) (err error) {
+	if s.Applications != nil && a.Token == "" && strings.Contains(a.Name, ":") {
+		if err = s.Applications(ctx, a.Name, a.Password); err == nil {
+			s.application = &applicationLogin{a.Name, a.Password}
+		}
+		return err
+	}
+	login, err := s.Mailboxes.LogIn(ctx, a)
+	if err == nil {
+		s.login = login
+	}
+	return err
+}
+
+// submitForApplication checks the password again, which may have been replaced since the login.
+func (s *session) submitForApplication(ctx context.Context, t *transaction, content message.Content) error {
+	err := s.Applications(ctx, t.application.name, t.application.password)
+	if errors.Is(err, people.ErrRefused) {
+		return errRevoked
+	}
+	if err != nil {
+		return err
+	}
+	return outcome(s.MTA.SubmitForApplication(ctx, t.application.name, t.To, content))
 }
 
 // holds is asked before and after each message, so that a password that was taken back sends nothing more.

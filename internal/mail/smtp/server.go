@@ -46,6 +46,8 @@ type Options struct {
 	MessageBytes int64
 	// Issuer is the URL of the OIDC provider whose access tokens log in; "": OAuth is not offered.
 	Issuer string
+	// Applications checks the logins of applications, whose names have a colon. It may be nil.
+	Applications func(ctx context.Context, name, password string) error
 	// TransfersMax is how many messages may be coming in at a time.
 	TransfersMax int
 	// SpoolBytes is how much of the spool large messages may take together: others need it, too.

@@ -38,6 +38,8 @@ type transaction struct {
 	size   int64 // as announced; 0: it was not
 	login  *mailbox.Login
 	member *people.Person // as she was at MAIL
+	// application is set in place of login and member.
+	application *applicationLogin
 
 	// ctx makes all commands of the transaction share their read barriers, until end is called.
 	ctx context.Context //nolint:containedctx // go-smtp calls the session once for each command, without a context
@@ -50,6 +52,8 @@ type session struct {
 	conn  *conn
 	smtp  *gosmtp.Conn
 	login *mailbox.Login // nil: nobody
+	// application is set in place of login.
+	application *applicationLogin
 
 	mu struct { // go-smtp calls Data from another goroutine for BDAT
 		sync.Mutex
@@ -141,7 +145,7 @@ func (s *session) Logout() error {
 // Mail implements gosmtp.Session.
 func (s *session) Mail(from string, o *gosmtp.MailOptions) error {
 	_, secure := s.smtp.TLSConnectionState()
-	t := &transaction{size: o.Size, login: s.login, Envelope: mta.Envelope{
+	t := &transaction{size: o.Size, login: s.login, application: s.application, Envelope: mta.Envelope{
 		Client: s.conn.client, Hello: s.smtp.Hostname(), TLS: secure, Trusted: s.conn.trusted, LMTP: s.Mode == LMTP,
 		From: from, UTF8: o.UTF8,
 		DSN: dsn.Request{Mail: dsn.MailParameters{EnvelopeID: o.EnvelopeID, Return: string(o.Return)}},
@@ -154,7 +158,7 @@ func (s *session) Mail(from string, o *gosmtp.MailOptions) error {
 		if len(o.EnvelopeID) > maxEnvelopeIDBytes {
 			return errDSNParameter
 		}
-		if s.Mode == Submission {
+		if s.Mode == Submission && s.application == nil {
 			if err := holds(ctx, s.login); err != nil {
 				return err
 			}
@@ -177,7 +181,7 @@ func (s *session) Rcpt(to string, o *gosmtp.RcptOptions) error {
 	// go-smtp refuses DATA of exactly the size that it announces (RFC 1870, 4). transfer has the exact limit.
 	s.smtp.Server().MaxMessageBytes = s.MessageBytes + 1
 	return s.serveIn(&t, func(ctx context.Context) error {
-		if t.member != nil {
+		if t.member != nil || t.application != nil {
 			admission.Permit(ctx)
 		}
 		request, err := withRecipient(t.DSN, to, o)
@@ -186,7 +190,11 @@ func (s *session) Rcpt(to string, o *gosmtp.RcptOptions) error {
 		}
 		t.DSN = request
 		s.MTA.Prefetch(ctx, &t.Envelope, to)
-		err = s.MTA.CheckRecipient(ctx, t.member, t.From, to, t.size)
+		if t.application != nil {
+			err = s.MTA.CheckApplicationRecipient(ctx, to)
+		} else {
+			err = s.MTA.CheckRecipient(ctx, t.member, t.From, to, t.size)
+		}
 		if err != nil {
 			if mta.StatusOf(err).Permanent() && s.conn.mistakes(1) { // somebody is guessing addresses
 				return errMistakes
@@ -206,6 +214,9 @@ func (s *session) Data(r io.Reader) error {
 	return s.withMessage(r, func(ctx context.Context, t *transaction, f *spool.File) error {
 		if s.Mode != Submission {
 			return outcome(s.MTA.Receive(ctx, t.Envelope, f))
+		}
+		if t.application != nil {
+			return s.submitForApplication(barrier.Unshared(ctx), t, f)
 		}
 		if err := holds(barrier.Unshared(ctx), t.login); err != nil { // it may have been revoked since MAIL
 			return err

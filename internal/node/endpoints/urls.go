@@ -139,3 +139,11 @@ func (e *Directory) MembersS3() console.S3 {
 	}
 	return s
 }
+
+// ServesOnAllAddresses reports whether a service listens on every address of this machine, at its public port.
+func (e *Directory) ServesOnAllAddresses(service string) bool {
+	return slices.ContainsFunc(e.frontends, func(f *frontend.Frontend) bool {
+		bound := frontend.BoundAddress(f.Listener)
+		return f.Name == service && bound.Addr().IsUnspecified() && bound.Port() == e.publicPort(service)
+	})
+}
