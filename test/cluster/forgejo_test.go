@@ -15,18 +15,20 @@ import (
 	"time"
 )
 
-const forgeURL = "http://git.example.org"
+const forgeURL = "https://git.example.org"
 
 // gitClient pushes numbered branches to one repository, each with a commit of its own.
 type gitClient struct {
+	h      *hosting
 	dir    string
 	remote string
 }
 
 // git runs git with a site's network, and that site's node as the forge's address.
-func (g *gitClient) git(ctx context.Context, s *appSite, args ...string) (string, error) {
-	options := []string{"-c", "http.curloptResolve=git.example.org:80:127.0.0.1", "-c", "gc.auto=0"}
-	cmd := s.Command(ctx, nil, "git", slices.Concat(options, args)...)
+func (g *gitClient) git(ctx context.Context, s string, args ...string) (string, error) {
+	options := []string{"-c", "http.curloptResolve=git.example.org:443:127.0.0.1", "-c", "gc.auto=0"}
+	options = append(options, "-c", "http.sslCAInfo="+g.h.w.TrustFile())
+	cmd := g.h.machines[s].host.Command(ctx, "git", slices.Concat(options, args)...)
 	cmd.Dir = g.dir
 	output, err := cmd.CombinedOutput()
 	if err != nil {
@@ -35,7 +37,7 @@ func (g *gitClient) git(ctx context.Context, s *appSite, args ...string) (string
 	return string(output), nil
 }
 
-func (g *gitClient) push(ctx context.Context, s *appSite, number int) error {
+func (g *gitClient) push(ctx context.Context, s string, number int) error {
 	branch := "refs/heads/" + strconv.Itoa(number)
 	commit := exec.CommandContext(ctx, "git", "-C", g.dir, "fast-import", "--quiet")
 	commit.Stdin = strings.NewReader(fmt.Sprintf("commit %s\ncommitter Carol <carol@example.net> 0 +0000\ndata 0\n"+
@@ -48,7 +50,7 @@ func (g *gitClient) push(ctx context.Context, s *appSite, number int) error {
 }
 
 // checkBranches clones the repository, which verifies its objects, and wants the branches with the numbers in it.
-func (g *gitClient) checkBranches(t *testing.T, s *appSite, numbers []int) {
+func (g *gitClient) checkBranches(t *testing.T, s string, numbers []int) {
 	t.Helper()
 	clone := t.TempDir()
 	_, err := g.git(t.Context(), s, "-c", "transfer.fsckObjects=true", "clone", "--quiet", "--mirror", g.remote, clone)
@@ -63,11 +65,11 @@ func (g *gitClient) checkBranches(t *testing.T, s *appSite, numbers []int) {
 }
 
 // forgeHostKey returns the key of the SSH server that a site's TCP route leads to.
-func forgeHostKey(t *testing.T, s *appSite) string {
-	t.Helper()
+func (h *hosting) forgeHostKey(site string) string {
+	h.t.Helper()
 	var key string
-	soon(t, "the forge answers over SSH", func() (err error) {
-		key, err = s.run(nil, "ssh-keyscan", "-t", "rsa", "-p", "2222", "127.0.0.1")
+	h.w.Await("the forge answers over SSH", func() (err error) {
+		key, err = h.machines[site].try("ssh-keyscan -t rsa -p 2223 127.0.0.1 2>/dev/null", "")
 		if err == nil && key == "" {
 			return errors.New("no host key")
 		}
@@ -76,64 +78,40 @@ func forgeHostKey(t *testing.T, s *appSite) string {
 	return key
 }
 
-// startForge sets Gitea up as docs/apps/forgejo.md says. No registry has Forgejo, which is a fork of Gitea.
-func startForge(c *appCluster) (a *documentedApp, forgeCommand []string) {
-	t := c.t
+// installForge installs Forgejo's recipe with Gitea, of which that is a fork: no registry has Forgejo. A member logs in
+// by single sign-on and pushes. Each acknowledged push can be cloned, the SSH host key stays, and so does her session.
+func (h *hosting) installForge() *installedApp {
+	t, m := h.t, h.machines["nantes"]
 	t.Helper()
-	secret := func(kind string) string {
-		output, err := c.sites[0].run(nil, c.tool("gitea/bin/gitea"), "generate", "secret", kind)
-		must(t, err)
-		return output
-	}
-	a = newDocumentedApp(c, "forgejo", "bin/forgejo", "bin/gitea", "RUN_USER = git", "RUN_USER = nobody",
-		"FIRST_SECRET", secret("SECRET_KEY"), "SECOND_SECRET", secret("INTERNAL_TOKEN"),
-		"THIRD_SECRET", secret("JWT_SECRET"))
-	const config = "/etc/forgejo/app.ini"
-	a.install(config, a.fileText(config))
-	a.install("/var/lib/forgejo/", "")
-	a.runCommands("route add")
-	began := time.Now()
-	a.start(c.tool("gitea"))
-	a.awaitPage(forgeURL + "/api/healthz")
-	t.Logf("the first start took %.0f s", time.Since(began).Seconds())
-	return a, []string{a.root + "/opt/forgejo/bin/gitea", "--config", a.root + config}
-}
-
-// A member logs in by single sign-on, and pushes through all sites, while the forge's site is killed, cut off and
-// paused in turn. Every acknowledged push can be cloned, the SSH host key stays, and the browser stays logged in.
-func TestForgeKeepsEveryPushWhenItsSiteIsLost(t *testing.T) {
-	longFormOnly(t, "needs Gitea")
-	c := startAppCluster(t, webAppFlags...)
-	a, forge := startForge(c)
-	a.runBesideProgram("sh", "-c", strings.Replace(a.loginRecipe(), "forgejo", strings.Join(forge, " "), 1))
-	// A source of logins that is added from the command line is read at the next start.
-	c.sites[0].grange("lease", "handover", a.name)
-	a.awaitPage(forgeURL + "/api/healthz")
-	browser := newWebVisitor(t, c.sites[0])
+	m.importImage("gitea", "localhost/gitea:1", "true", "GITEA_WORK_DIR=/var/lib/gitea", "HOME=/var/lib/gitea/git",
+		"GITEA_CUSTOM=/var/lib/gitea/custom", "GITEA_APP_INI=/var/lib/gitea/custom/conf/app.ini")
+	m.typeLine("grange app install forgejo --host git.example.org --image localhost/gitea:1", "")
+	h.awaitPage(forgeURL + "/api/healthz")
+	browser := h.newWebVisitor("lyon")
 	browser.logIn(t, forgeURL+"/user/oauth2/login")
-
-	token := a.runBesideProgram(append(forge, "admin", "user", "generate-access-token", "--username", appMember,
-		"--scopes", "all", "--raw")...)
+	printed := strings.Fields(h.holderOf("forgejo").run("podman exec grange-forgejo.forgejo gitea admin user "+
+		"generate-access-token --username "+appMember+" --scopes all --raw", ""))
+	token := printed[len(printed)-1]
 	_, err := browser.send(t.Context(), http.MethodPost, forgeURL+"/api/v1/user/repos",
 		http.Header{"Authorization": {"token " + token}, "Content-Type": {"application/json"}},
 		`{"name":"minutes","private":true}`)
 	must(t, err)
 	git := &gitClient{
-		dir:    t.TempDir(),
-		remote: fmt.Sprintf("http://%s:%s@git.example.org/%[1]s/minutes.git", appMember, token),
+		h: h, dir: t.TempDir(), remote: fmt.Sprintf("https://%s:%s@git.example.org/%[1]s/minutes.git", appMember, token),
 	}
-	_, err = git.git(t.Context(), c.sites[0], "init", "--bare")
+	_, err = git.git(t.Context(), "lyon", "init", "--bare")
 	must(t, err)
-
-	hostKey := forgeHostKey(t, c.sites[0])
-	clients := a.startClients(3*time.Second, git.push)
-	clients.loseHolderInTurn(a.holder, func(survivor *appSite) {
-		git.checkBranches(t, survivor, clients.acknowledged())
-		if key := forgeHostKey(t, survivor); key != hostKey {
+	hostKey := h.forgeHostKey("lyon")
+	check := func(site string, numbers []int) {
+		git.checkBranches(t, site, numbers)
+		if key := h.forgeHostKey(site); key != hostKey {
 			t.Errorf("the SSH host key is %s, and was %s", key, hostKey)
 		}
-	})
-	// The repository is private: a browser that has lost its session gets 404.
-	_, err = browser.send(t.Context(), http.MethodGet, forgeURL+"/"+appMember+"/minutes", nil, "")
-	must(t, err)
+		// The repository is private: a browser that has lost its session gets 404.
+		visitor := h.newWebVisitor(site)
+		visitor.client.Jar = browser.client.Jar
+		_, err := visitor.send(t.Context(), http.MethodGet, forgeURL+"/"+appMember+"/minutes", nil, "")
+		must(t, err)
+	}
+	return &installedApp{name: "forgejo", interval: 6 * time.Second, write: git.push, check: check}
 }

@@ -18,14 +18,14 @@ import (
 )
 
 const (
-	matrixURL = "http://chat.example.org/_matrix"
+	matrixURL = "https://chat.example.org/_matrix"
 	// pictureEvery is how many messages there are for each one with a picture.
 	pictureEvery = 5
 )
 
 // matrixClient is a member's session in one room.
 type matrixClient struct {
-	visitors map[*appSite]*webVisitor
+	visitors map[string]*webVisitor
 	header   http.Header
 	room     string
 }
@@ -38,7 +38,7 @@ type matrixMessage struct {
 }
 
 // call makes a request of the client API through a site's node, and decodes the answer.
-func (m *matrixClient) call(ctx context.Context, s *appSite, method, path, body string, answer any) error {
+func (m *matrixClient) call(ctx context.Context, s string, method, path, body string, answer any) error {
 	page, err := m.visitors[s].send(ctx, method, matrixURL+path, m.header, body)
 	if err != nil {
 		return err
@@ -47,12 +47,12 @@ func (m *matrixClient) call(ctx context.Context, s *appSite, method, path, body 
 }
 
 // joinMatrix logs in by single sign-on as a Matrix client does, and creates a room.
-func joinMatrix(a *documentedApp) *matrixClient {
-	t, first := a.t, a.sites[0]
+func joinMatrix(h *hosting) *matrixClient {
+	t, first := h.t, siteNames[0]
 	t.Helper()
-	m := &matrixClient{visitors: map[*appSite]*webVisitor{}}
-	for _, s := range a.sites {
-		m.visitors[s] = newWebVisitor(t, s)
+	m := &matrixClient{visitors: map[string]*webVisitor{}}
+	for _, s := range siteNames {
+		m.visitors[s] = h.newWebVisitor(s)
 	}
 	page := m.visitors[first].logIn(t,
 		matrixURL+"/client/v3/login/sso/redirect/oidc-login?redirectUrl="+url.QueryEscape(returnsTo))
@@ -85,7 +85,7 @@ func numberedPicture(number int) string {
 	return file.String()
 }
 
-func (m *matrixClient) sendMessage(ctx context.Context, s *appSite, number int) error {
+func (m *matrixClient) sendMessage(ctx context.Context, s string, number int) error {
 	message := matrixMessage{Type: "m.text", Body: strconv.Itoa(number)}
 	var answer struct {
 		URI string `json:"content_uri"`
@@ -108,7 +108,7 @@ func (m *matrixClient) sendMessage(ctx context.Context, s *appSite, number int) 
 }
 
 // messages reads the room's history, and returns the messages by their body.
-func (m *matrixClient) messages(ctx context.Context, s *appSite) (map[string]matrixMessage, error) {
+func (m *matrixClient) messages(ctx context.Context, s string) (map[string]matrixMessage, error) {
 	messages := map[string]matrixMessage{}
 	for from := ""; ; {
 		var page struct {
@@ -129,7 +129,7 @@ func (m *matrixClient) messages(ctx context.Context, s *appSite) (map[string]mat
 }
 
 // checkMessages wants the messages with the numbers to be in the room, and their pictures to be intact.
-func (m *matrixClient) checkMessages(t *testing.T, s *appSite, numbers []int) {
+func (m *matrixClient) checkMessages(t *testing.T, s string, numbers []int) {
 	t.Helper()
 	var messages map[string]matrixMessage
 	soon(t, "the room's history is read", func() (err error) {
@@ -155,56 +155,26 @@ func (m *matrixClient) checkMessages(t *testing.T, s *appSite, numbers []int) {
 	t.Logf("checked %d messages, %d of them with a picture", len(numbers), pictures)
 }
 
-// startSynapse sets Synapse up as docs/apps/synapse.md says.
-func startSynapse(c *appCluster, databaseURL string) *documentedApp {
-	t := c.t
+// installSynapse installs the shipped recipe. A member logs in, and sends numbered messages and pictures.
+func (h *hosting) installSynapse() *installedApp {
+	t, m := h.t, h.machines["lille"]
 	t.Helper()
-	database, err := url.Parse(databaseURL)
-	must(t, err)
-	password, _ := database.User.Password()
-	a := newDocumentedApp(c, "synapse", "DATABASE_PASSWORD", password)
-	const config = "/etc/synapse/homeserver.yaml"
-	// The clients write faster than a person does.
-	a.install(config, a.fileText(config)+a.loginRecipe()+"\nrc_message: {per_second: 100, burst_count: 100}\n")
-	a.install("/etc/synapse/signing.key", "ed25519 a_test "+strings.Repeat("A", 43)+"\n")
-	a.install("/var/lib/synapse/", "")
-	a.runCommands("route add")
-	a.start(c.tool("accept"))
-	a.awaitPage(matrixURL + "/client/versions")
-	return a
-}
-
-// A member sends numbered messages and pictures through all sites. The site that has both Synapse and PostgreSQL's
-// primary is killed, cut off and paused in turn. Whatever was acknowledged is there, and the member stays logged in.
-func TestSynapseKeepsEveryMessageWhenItsSiteIsLost(t *testing.T) {
-	longFormOnly(t, "installs Synapse as the manual says")
-	c := startAppCluster(t, append([]string{"--etcd-listen", "127.0.0.1:2379"}, webAppFlags...)...)
-	db := startPostgres(c)
-	a := startSynapse(c, db.addDatabase("synapse", "--locale", "C"))
-	a.awaitPage("http://chat.example.org/.well-known/matrix/server")
-	member := joinMatrix(a)
-	if _, err := member.visitors[c.sites[0]].send(t.Context(), http.MethodGet,
-		"http://chat.example.org/_synapse/admin/v1/server_version", nil, ""); err == nil {
+	m.importImage("synapse", "localhost/synapse:1", "true", "SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt",
+		"PYTHONHOME=/usr/local", "PYTHONPATH=/usr/local/lib/python3/dist-packages")
+	m.typeLine("grange app install synapse --host chat.example.org --image localhost/synapse:1", "")
+	h.awaitPage("https://chat.example.org/.well-known/matrix/server")
+	member := joinMatrix(h)
+	if _, err := member.visitors["lyon"].send(t.Context(), http.MethodGet,
+		"https://chat.example.org/_synapse/admin/v1/server_version", nil, ""); err == nil {
 		t.Error("the routes expose Synapse's admin API")
 	}
-
-	// Number 0 has a picture, which the next holder can only get from the bucket.
-	must(t, member.sendMessage(t.Context(), c.sites[0], 0))
-	clients := a.startClients(time.Second, member.sendMessage)
-	clients.loseHolderInTurn(func() *appSite {
-		db.awaitHealthy()
-		primary := db.primary()
-		if a.holder() != primary {
-			primary.grange("lease", "handover", a.name, "--zone", primary.Zone())
-		}
-		if holder := a.holder(); holder != primary {
-			t.Fatalf("Synapse runs at %s, and the primary is at %s", holder.Zone(), primary.Zone())
-		}
-		return primary
-	}, func(survivor *appSite) {
-		member.checkMessages(t, survivor, append(clients.acknowledged(), 0))
-	})
-	db.awaitHealthy()
-	db.runBackupTimers()
-	db.drill(c.sites[0])
+	// The clients write faster than a person does.
+	holder := h.holderOf("synapse")
+	holder.run("echo 'rc_message: {per_second: 100, burst_count: 100}' >/run/grange-apps/synapse/data/local.yaml", "")
+	holder.typeLine("grange lease handover synapse", "")
+	h.awaitPage(matrixURL + "/client/versions")
+	return &installedApp{
+		name: "synapse", interval: time.Second, write: member.sendMessage,
+		check: func(site string, numbers []int) { member.checkMessages(t, site, numbers) },
+	}
 }

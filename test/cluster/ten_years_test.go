@@ -21,7 +21,7 @@ import (
 	"grange/test/internet"
 )
 
-var onlySteps = flag.String("cluster.steps", "", "the steps of TestTenYears to take, as a regular expression")
+var onlySteps = flag.String("cluster.steps", "", "the steps of TestTenYears or TestApplications, as a pattern")
 
 // hosting is an association after its first evening.
 type hosting struct {
