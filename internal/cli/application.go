@@ -224,11 +224,14 @@ func (a *app) appRecipeCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "recipe RECIPE", Short: "Print a shipped recipe, or check a file", Args: exactly("RECIPE"),
 		Long: `Print a recipe that comes with Grange, as a start for one of your own. Given the
-path of a file, check it and print nothing but its first mistake.`,
+path of a file, check that and print its first mistake.`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			source, err := appSource(args[0], nil)
-			if err != nil || source.Recipe == "" {
+			if err != nil {
 				return err
+			}
+			if source.Recipe == "" {
+				return a.show(map[string]bool{"valid": true}, func(w io.Writer) { fmt.Fprintln(w, args[0], "is valid.") })
 			}
 			text, found := recipe.Shipped(args[0])
 			if !found {

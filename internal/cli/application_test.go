@@ -12,6 +12,7 @@ import (
 	"grange/internal/admin/adminclient"
 	"grange/internal/apps/application"
 	"grange/internal/apps/lease"
+	"grange/internal/apps/recipe"
 )
 
 // appNode is a node whose machine's part the test plays through the admin API. test/cluster has real machines.
@@ -114,6 +115,7 @@ func TestAnInstallationThatCannotWorkChangesNothing(t *testing.T) {
 		"synapse --host a.old.example --database postgres":           "cannot be the name of a database",
 		"synapse --host a.old.example --postgres other":              "no PostgreSQL cluster",
 		"forgejo --host a.old.example --secret other=" + secretIn(t): "the recipe has no secret",
+		withPort(t, n.web) + " --host a.old.example":                 "which Grange has for web",
 	} {
 		n.want("app install "+line, `\Agrange: .*`+cause+`.*\n`, "exit code")
 	}
@@ -122,6 +124,17 @@ func TestAnInstallationThatCannotWorkChangesNothing(t *testing.T) {
 	if strings.Contains(out, "Forgejo") || strings.Contains(out, "5440") {
 		t.Errorf("something is left:\n%s", out)
 	}
+}
+
+// withPort writes a recipe that wants the port of an address.
+func withPort(t *testing.T, address string) string {
+	text, _ := recipe.Shipped("forgejo")
+	path := filepath.Join(t.TempDir(), "forge.toml")
+	text = strings.Replace(text, "number = 2223", "number = "+address[strings.LastIndex(address, ":")+1:], 1)
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
 }
 
 func secretIn(t *testing.T) string {
@@ -150,9 +163,15 @@ func TestAdoptionAndRemovalKeepTheLoginAndTheSecrets(t *testing.T) {
 	n.want("route show blog.old.example", "127.0.0.1:21000", "choir")
 	n.want("route show blog.old.example/auth/signup", "admins")
 
+	n.want("route add blog.old.example/admin --to http://127.0.0.1:21000 --lease blog --login choir")
+	n.want("route remove blog.old.example", "the application blog needs this route", "exit code")
+
 	n.want("app remove blog", "data is kept")
+	n.want("lease remove blog", "grange app remove", "exit code")
 	n.want("route show blog.old.example", "no route", "exit code")
 	n.install(blog)
+	n.want("route show blog.old.example", "choir")
+	n.want("route show blog.old.example/admin", "choir")
 	r := n.record("blog")
 	if r.Credentials.ClientID != earlier.ID || r.Secrets["hash_seed"] != "kept" || !r.HasData {
 		t.Errorf("got %+v, want the client %s and the adopted secret", r, earlier.ID)
@@ -184,6 +203,7 @@ func TestAChangeEndsOnceWhicheverMachineReports(t *testing.T) {
 	}
 
 	upgrade("localhost/missing:1")
+	n.want("app upgrade blog --image localhost/other:1", "still under way", "exit code")
 	n.await(application.Readiness{Step: "image", Error: "not found"}, "the upgrade has failed",
 		func() bool { return n.record("blog").Change == nil })
 	n.want("app status blog", "failed +image: .*not found", "writefreely:v0")

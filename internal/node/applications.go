@@ -13,6 +13,7 @@ import (
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/id"
 	"grange/internal/mail/mta"
+	"grange/internal/netx/frontend"
 	"grange/internal/raft/transport"
 	"grange/internal/web/hostname"
 )
@@ -88,6 +89,18 @@ func (a applicationNode) HostURL(host string) string {
 }
 
 func (a applicationNode) Hostnames() hostname.Registry { return a.n.urls.Hostnames() }
+
+func (a applicationNode) ServiceAt(port int) string {
+	if int(frontend.BoundAddress(a.n.endpoint.Listener).Port()) == port {
+		return "rpc"
+	}
+	for _, f := range a.n.frontends {
+		if int(frontend.BoundAddress(f.Listener).Port()) == port {
+			return f.Name
+		}
+	}
+	return ""
+}
 
 func (a applicationNode) ReloadRoutes(ctx context.Context) { a.n.routes.Reload(ctx) }
 

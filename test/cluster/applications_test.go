@@ -272,6 +272,7 @@ func (h *appHosting) restoreGuestbook() {
 	m.typeLine("grange app restore guestbook --confirm guestbook --time "+status.Snapshots[0].Format(time.RFC3339), "")
 	h.wantEntry("1000002", true)
 	h.wantEntry("1000003", false)
+	h.checkConsolePages()
 	h.machines["lyon"].repeatLine("grange backup /mnt/backup/grange" + passphraseFlag)
 	h.machines["lyon"].typeLine(runbookLines(h.t, "backup.md", "Restore drill", "/mnt/usb", "/mnt/backup")[0], "")
 }
@@ -312,8 +313,9 @@ func (h *appHosting) upgradeGrange() {
 func (h *appHosting) loseEverythingWithApps() {
 	defer h.stopClients(h.apps...)()
 	m := h.machines["lyon"]
+	h.backUpDatabase()
 	segment := strings.TrimSpace(m.run(
-		"grange postgres exec main -- psql -Atc 'SELECT pg_walfile_name(pg_switch_wal())'", ""))
+		"cd /; grange postgres exec main -- psql -Atc 'SELECT pg_walfile_name(pg_switch_wal())'", ""))
 	m.repeatLine("grange postgres exec main -- psql -Atc \"SELECT last_archived_wal >= '" + segment +
 		"' FROM pg_stat_archiver\" | grep -qx t")
 	m.repeatLine("grange backup /mnt/backup/grange" + passphraseFlag)

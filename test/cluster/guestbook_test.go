@@ -5,6 +5,7 @@ package cluster
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"net/http"
 	"net/smtp"
 	"os"
@@ -147,4 +148,31 @@ func (h *hosting) rotateAppCredentials() {
 		account = strings.Fields(h.guestbookSetting("SMTP"))
 		return h.sendAsGuestbook(account, account[3], "new password")
 	})
+}
+
+// checkConsolePages reads the pages of the guestbook after a change, and submits one of their forms.
+func (h *hosting) checkConsolePages() {
+	t, browser := h.t, h.newWebVisitor("nantes")
+	t.Helper()
+	const page = "https://example.org/applications/app/guestbook"
+	wantIn(t, browser.logIn(t, "https://example.org/applications").body, "book.example.org", "/applications/install/jitsi")
+	for address, want := range map[string]string{
+		page: `Last change</dt><dd><time`, page + "/log": "the guestbook has started",
+		"https://example.org/applications/install/jitsi": "Untried",
+	} {
+		got, err := browser.send(t.Context(), http.MethodGet, address, nil, "")
+		must(t, err)
+		wantIn(t, got.body, want)
+	}
+	_, err := browser.send(t.Context(), http.MethodPost, page+"?do=rollback",
+		http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}, "confirm-rollback=guestbook&keep-data=on")
+	must(t, err)
+	h.w.Await("the rollback has ended", func() error {
+		status, err := h.machines["lyon"].appStatus("guestbook")
+		if err == nil && (status.Change != "" || status.Failure != nil) {
+			return fmt.Errorf("%+v", status)
+		}
+		return err
+	})
+	wantIn(t, h.machines["lyon"].run("grange journal", ""), "application rollback requested")
 }

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"grange/internal/admin"
+	"grange/internal/apps/application"
 	"grange/internal/apps/lease"
 	"grange/internal/identity/audit"
 )
@@ -99,6 +100,13 @@ func (s *Server) startLease(r *http.Request) (admin.Lease, error) {
 }
 
 func (s *Server) removeLease(r *http.Request) error {
+	v, err := s.o.Catalog.Read(r.Context())
+	if err != nil {
+		return err
+	}
+	if application.Exists(v, r.PathValue("name")) { // its directory would lose its protection
+		return &admin.Error{Code: admin.InUse, Message: `the lease is an application's: see "grange app remove"`}
+	}
 	if err := s.o.Leases.Remove(r.Context(), r.PathValue("name")); err != nil {
 		return err
 	}

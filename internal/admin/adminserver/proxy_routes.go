@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"grange/internal/admin"
+	"grange/internal/apps/application"
 	"grange/internal/apps/lease"
 	"grange/internal/cluster/catalog"
 	"grange/internal/identity/people"
@@ -245,8 +246,11 @@ func (s *Server) groupsOfLogin(ctx context.Context, names []string) ([]string, e
 }
 
 func (s *Server) removeRoute(r *http.Request) error {
-	_, found, revision, err := s.findRoute(r)
+	v, found, revision, err := s.findRoute(r)
 	if err != nil {
+		return err
+	}
+	if err := application.CheckRouteRemoval(v, found.Lease, programs.Setting(found.Name())); err != nil {
 		return err
 	}
 	_, err = routeSettings.Swap(r.Context(), s.o.Catalog, found.Name(), nil, revision)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"grange/internal/admin"
+	"grange/internal/apps/application"
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/format"
 	programs "grange/internal/netx/route"
@@ -212,8 +213,11 @@ func toTCPUpstream(n admin.NewTCPUpstream, leaseName string, zones []string) (u 
 }
 
 func (s *Server) removeTCPRoute(r *http.Request) error {
-	_, found, revision, err := s.findTCPRoute(r)
+	v, found, revision, err := s.findTCPRoute(r)
 	if err != nil {
+		return err
+	}
+	if err := application.CheckRouteRemoval(v, found.Lease, programs.TCPSettings+found.Name); err != nil {
 		return err
 	}
 	for _, removal := range []catalog.SettingChange{

@@ -82,8 +82,11 @@ func (s *Supervisor) runOnce(ctx context.Context) error {
 		o.Directory = volume.Unmounted(s.Logger)
 	}
 	err = runner.Run(wanted, o)
-	if wanted.Err() != nil || last == nil {
+	if wanted.Err() != nil {
 		return ignoreExit(err)
+	}
+	if last == nil { // the lease was refused
+		last = &tenure{Supervisor: s, assignment: first}
 	}
 	if err == nil {
 		err = errors.New("the command ended: exit status 0")

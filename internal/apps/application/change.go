@@ -199,7 +199,7 @@ func (s *Service) checkChangeable(ctx context.Context, r *Record) error {
 		return refuse(phrase.InUse, "%s was removed: install it again first", r.Name)
 	case !r.Installed:
 		return refuse(phrase.InUse, `the installation of %s has not finished: see "grange app status %[1]s"`, r.Name)
-	case r.Change != nil && r.Change.Phase != PhaseFetch && r.Change.Stuck == "":
+	case r.Change != nil && r.Change.Stuck == "":
 		return refuse(phrase.InUse, `the %s of %s is still under way: see "grange app status %[2]s"`, r.Change.Kind, r.Name)
 	}
 	status, err := s.Leases.Get(ctx, r.Name)
@@ -239,8 +239,16 @@ func (s *Service) Advance(ctx context.Context, name string, p Progress) error {
 		}
 		return nil
 	})
-	if err != nil || r.Published == r.toPublish() {
+	if err != nil {
 		return err
+	}
+	if p.Failure == nil && r.Installed && r.Change == nil && r.Failure == nil { // they were another release's
+		if err := s.Leases.ForgetFailures(ctx, name); err != nil && !isNotFound(err) {
+			return err
+		}
+	}
+	if r.Published == r.toPublish() {
+		return nil
 	}
 	return s.publish(ctx, itself, name)
 }

@@ -216,14 +216,43 @@ func (s *Service) checkRequirements(
 	if _, err := s.routeChanges(v, r, parsed); err != nil {
 		return err
 	}
+	if err := s.checkGroups(ctx, parsed); err != nil {
+		return err
+	}
 	sites := s.enabledSites(ctx)
 	if len(sites) == 0 {
 		return refuse(phrase.InUse, `no machine runs applications yet: run "sudo grange app enable" on each that should`)
 	}
+	if name := imageWithoutMachine(release, sites); name != "" {
+		return refuse(phrase.InUse, "%s is a local image: give it on the enabled machine that has it", name)
+	}
+	return nil
+}
+
+// imageWithoutMachine names a local image that is not in the store yet, and whose machine is not among the sites.
+func imageWithoutMachine(release Release, sites []site) string {
 	for _, image := range release.Images {
-		isThere := func(site site) bool { return site.ID.String() == image.Node }
+		isThere := func(one site) bool { return one.ID.String() == image.Node }
 		if image.Node != "" && image.Digest == "" && !slices.ContainsFunc(sites, isThere) {
-			return refuse(phrase.InUse, "%s is a local image: give it on the enabled machine that has it", image.Name)
+			return image.Name
+		}
+	}
+	return ""
+}
+
+func (s *Service) checkGroups(ctx context.Context, parsed *recipe.Recipe) error {
+	for _, one := range parsed.Routes {
+		for _, group := range one.Login {
+			if group == route.Everybody || group == people.Administrators {
+				continue
+			}
+			_, err := s.People.GroupByName(ctx, group)
+			if errors.Is(err, people.ErrNotFound) {
+				return refuse(phrase.Invalid, `the recipe admits the group %.60q, which does not exist`, group)
+			}
+			if err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -68,11 +68,15 @@ func (r *Record) hasExpiredSnapshot(now time.Time) bool {
 // that is down does not count: it becomes a standby again only once it has them.
 func (s *Service) awaitImages(ctx context.Context, r *Record) error {
 	sites := s.enabledSites(ctx)
+	progress := Progress{ChangeID: r.Change.ID, Phase: PhaseFetch}
+	if name := imageWithoutMachine(r.Change.Target, sites); name != "" {
+		progress.Failure = &Failure{Step: StepImage, Error: "the machine that has " + name + " does not answer"}
+		return s.Advance(ctx, r.Name, progress)
+	}
 	standbys := slices.DeleteFunc(slices.Clone(sites), func(one site) bool { return !one.readiness(r, r.Current).Ready })
 	if len(standbys) > 0 {
 		sites = standbys
 	}
-	progress := Progress{ChangeID: r.Change.ID, Phase: PhaseFetch}
 	allReady := len(sites) > 0
 	for _, one := range sites {
 		readiness := one.readiness(r, r.Change.Target)

@@ -48,6 +48,9 @@ type Record struct {
 	// Removed marks an application of which only the data is left.
 	Removed bool `json:"removed,omitempty"`
 
+	// SavedRoutes are the routes as they were at the removal, by the names of their settings, until they are set up again.
+	SavedRoutes map[string]string `json:"saved_routes,omitempty"`
+
 	// Postgres is the cluster that has the Database. Both are empty if the recipe has none.
 	Postgres    string            `json:"postgres,omitempty"`
 	Database    string            `json:"database,omitempty"`

@@ -24,6 +24,13 @@ func (s *Service) Remove(ctx context.Context, by people.Actor, name string, dele
 		default:
 			r.Change = nil
 		}
+		if !r.Removed {
+			routes, err := readRoutes(s.Catalog.View(), r) // as new as the record
+			if err != nil {
+				return err
+			}
+			r.SavedRoutes = routes.following(r.Name)
+		}
 		r.Removed = true
 		r.Failure = nil
 		return nil

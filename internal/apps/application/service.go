@@ -42,6 +42,8 @@ type Node interface {
 	// HostURL is where browsers find a route's host, without a final slash; "" if the node serves no routes.
 	HostURL(host string) string
 	Hostnames() hostname.Registry
+	// ServiceAt names the service of this node that listens on a port; "" if none does.
+	ServiceAt(port int) string
 	// ReloadRoutes makes this node serve changed routes.
 	ReloadRoutes(context.Context)
 }

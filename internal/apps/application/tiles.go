@@ -1,6 +1,9 @@
 package application
 
-import "grange/internal/cluster/catalog"
+import (
+	"grange/internal/cluster/catalog"
+	"grange/internal/netx/route"
+)
 
 // Tile is an application on the members' home page.
 type Tile struct {
@@ -9,6 +12,8 @@ type Tile struct {
 	ClientID string
 	// IsHidden means that the application is removed, or not installed yet.
 	IsHidden bool
+	// Route is that of the whole host, which may need a login. It is the zero route if there is none.
+	Route *route.Route
 }
 
 // Tiles lists the applications of v.
@@ -18,9 +23,21 @@ func Tiles(v catalog.View) (tiles []Tile, _ error) {
 		if parsed, err := r.Current.Parse(); err == nil {
 			tiles = append(tiles, Tile{
 				Title: parsed.Title, Host: r.Host, StartPage: parsed.StartPage, ClientID: r.Credentials.ClientID,
-				IsHidden: r.Removed || !r.Installed,
+				IsHidden: r.Removed || !r.Installed, Route: routeOfHost(v, r.Host),
 			})
 		}
 	}
 	return tiles, err
+}
+
+func routeOfHost(v catalog.View, host string) *route.Route {
+	setting, err := v.Setting(route.Setting(host))
+	if err != nil {
+		return new(route.Route)
+	}
+	found, err := route.Decode(setting.Name, setting.Value)
+	if err != nil {
+		return new(route.Route)
+	}
+	return found
 }

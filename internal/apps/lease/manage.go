@@ -132,6 +132,17 @@ func (s *Service) Start(ctx context.Context, name string) error {
 	})
 }
 
+// ForgetFailures resets a program's count of failures.
+func (s *Service) ForgetFailures(ctx context.Context, name string) error {
+	return s.update(ctx, name, func(l *leaseState) error {
+		if l.Failures == 0 {
+			return db.SkipWrite
+		}
+		l.forgetFailures()
+		return nil
+	})
+}
+
 func (r *record) forgetFailures() {
 	r.Failures = 0
 	r.LastFailure = ""

@@ -52,13 +52,21 @@ func Parse(text string) (*Recipe, error) {
 	return r, nil
 }
 
-// describeDecodeError leaves out the Go types that the library names.
+// wantedValues describe the Go types that the library names at the end of its errors.
+var wantedValues = map[string]string{
+	"string": "a text in quotes", "int": "a number", "*int": "a number", "bool": "true or false",
+	"[]string": `a list such as ["a", "b"]`,
+}
+
 func describeDecodeError(err *toml.DecodeError) string {
 	message := strings.TrimPrefix(err.Error(), "toml: ")
-	if strings.Contains(message, "cannot decode") || strings.Contains(message, "cannot store") {
-		return "the value has the wrong type for its key"
+	if !strings.Contains(message, "cannot decode") && !strings.Contains(message, "cannot store") {
+		return message
 	}
-	return message
+	if wanted, found := wantedValues[message[strings.LastIndexByte(message, ' ')+1:]]; found {
+		return "this key takes " + wanted
+	}
+	return "the value has the wrong type for its key; a table that can be repeated is written as [[name]]"
 }
 
 // keyLines maps keys such as "container.0.file.1.path" to their lines.

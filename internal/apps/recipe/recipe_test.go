@@ -53,7 +53,8 @@ func TestAWrongRecipeIsRefusedWithItsLine(t *testing.T) {
 		words    string
 	}{
 		"syntax":              {`memory_mib = 128`, `memory_mib = `, 2, ""},
-		"a size as text":      {`memory_mib = 128`, `memory_mib = "1G"`, 2, "wrong type"},
+		"a size as text":      {`memory_mib = 128`, `memory_mib = "1G"`, 2, "takes a number"},
+		"a user by name":      {`user = 100`, `user = "www-data"`, 23, "takes a number"},
 		"a privilege":         {`user = 100`, "user = 100\nprivileged = true", 24, "privileged"},
 		"a host path":         {`path = "/data"`, "path = \"/data\"\nsource = \"/etc\"", 7, "source"},
 		"mount options":       {`path = "/data"`, `path = "/data:rshared"`, 6, "absolute path"},

@@ -90,10 +90,10 @@ func isWebsite(u *url.URL) bool {
 // applicationTiles lists the applications that have no OIDC client, and the clients of those that do not run.
 func applicationTiles(c *shell.Request) (tiles []programTile, hiddenClients []string, _ error) {
 	scheme, _, _ := strings.Cut(c.BaseURL, "://")
-	err := c.People.MayAt(c.Ctx, c.Person(), func(v catalog.View, _ []string) error {
+	err := c.People.MayAt(c.Ctx, c.Person(), func(v catalog.View, groups []string) error {
 		all, err := application.Tiles(v)
 		for _, a := range all {
-			if a.IsHidden {
+			if a.IsHidden || !a.Route.Admits(groups) {
 				hiddenClients = append(hiddenClients, a.ClientID)
 			} else if a.ClientID == "" {
 				tiles = append(tiles, programTile{Name: a.Title, Host: a.Host, URL: scheme + "://" + a.Host + a.StartPage})

@@ -2,11 +2,13 @@ package status
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
 	"grange/internal/admin"
 	"grange/internal/admin/adminserver"
+	"grange/internal/apps/application"
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/id"
 	"grange/internal/mail/mta"
@@ -25,7 +27,14 @@ func RouteFindings(ctx context.Context, v catalog.View, router *upstream.Router)
 		return []health.Finding{health.Found(health.Degraded, "routes-unreadable", err)}
 	}
 	AddUpstreamHealth(ctx, router, all)
-	return health.CheckRoutes(all)
+	findings := health.CheckRoutes(all)
+	for i, finding := range findings {
+		lease := all[slices.IndexFunc(all, func(r health.Route) bool { return r.Name() == finding.Subject })].Lease
+		if application.Exists(v, lease) {
+			findings[i] = finding.Advise("do.app-status", lease)
+		}
+	}
+	return findings
 }
 
 // AddUpstreamHealth fills in the state of each route's upstreams.
