@@ -21,7 +21,7 @@ func TestApplicationsPageShowsADatabaseThatIsDown(t *testing.T) {
 		Store: w.parts.Store, Catalog: w.parts.Catalog, ReloadRoutes: func(context.Context) {},
 		LocalSite: func(context.Context) (postgres.LocalSite, error) { return postgres.LocalSite{Zone: "lyon"}, nil },
 	}
-	_, err = lyon.Join(t.Context(), "main", 15)
+	_, err = lyon.Join(t.Context(), "main", postgres.JoinOptions{Version: 15})
 	w.must(err)
 	b.want("new", b.get("/applications"), 200, "/applications", "Not started")
 

@@ -113,7 +113,7 @@ func (s *Store) refuseIf(
 // dead content. It is nil if the bucket keeps no versions, or has no such object.
 func (s *Store) versionToPurge(ctx context.Context, b *catalog.Bucket, key string) (*id.Version, error) {
 	o, err := s.Head(ctx, b, key, nil)
-	defer o.Close()
+	defer o.Close() //nolint:staticcheck // a delete marker comes with an error, and nil may be closed
 	if errors.Is(err, ErrNoObject) {
 		return nil, nil
 	}

@@ -37,7 +37,7 @@ func (m *debianMachine) enableApplications() {
 	m.t.Cleanup(func() {
 		if m.t.Failed() && m.systemd.Running() {
 			m.thaw()
-			log := exec.Command("nsenter", "--target", m.pid, "--all", "--root", //nolint:noctx // the test's has ended
+			log := exec.Command("nsenter", "--target", m.pid, "--all", "--root", // the test's context has ended
 				"journalctl", "--no-pager", "--lines=60", "--unit=grange-app-*")
 			out, _ := log.CombinedOutput()
 			m.t.Logf("── applications on %s\n%s", m.host.Name, out)

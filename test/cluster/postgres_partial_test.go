@@ -83,7 +83,7 @@ func mountOwnDisk(t *testing.T, dir string) {
 	runOnHost(t, "mkfs.ext4", "-q", image, "2G")
 	runOnHost(t, "mount", "-o", "loop", image, dir)
 	t.Cleanup(func() {
-		exec.Command("fsfreeze", "--unfreeze", dir).Run() //nolint:noctx // the test's context has ended
+		exec.Command("fsfreeze", "--unfreeze", dir).Run() // the test's context has ended
 		must(t, syscall.Unmount(dir, syscall.MNT_DETACH))
 	})
 	must(t, os.Remove(filepath.Join(dir, "lost+found")))

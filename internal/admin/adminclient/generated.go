@@ -1499,7 +1499,7 @@ func (c *Client) RemovePostgres(ctx context.Context, cluster, confirm, backups s
 // JoinPostgres calls POST /v1/postgres/{cluster}/members.
 // Make this node's machine a member of a PostgreSQL cluster, and get its settings and secrets.
 func (c *Client) JoinPostgres(
-	ctx context.Context, cluster string, in admin.PostgresJoin,
+	ctx context.Context, cluster string, in postgres.JoinOptions,
 ) (postgres.SiteSettings, error) {
 	return call(ctx, c, admin.OpJoinPostgres, in, nil, cluster)
 }

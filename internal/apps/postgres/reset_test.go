@@ -11,7 +11,7 @@ import (
 
 const testSystemID = "7300000000000000000"
 
-// runningCluster has the members a and b, with the keys that their Patronis would have written.
+// runningCluster has the members a and b, with the keys that Patroni would have written.
 func runningCluster(t *testing.T) (*storetest.Parts, SiteSettings) {
 	parts := storetest.New(t)
 	s := serviceAt(parts, "a", "a")

@@ -59,7 +59,7 @@ func (r *runner) hold(ctx context.Context, granted *lease.HolderGrant) outcome {
 	if err != nil {
 		return failed(err)
 	}
-	result := r.runCommand(t, grant, attachment)
+	result := r.runCommand(t, grant, attachment) //nolint:contextcheck // the tenure has its contexts
 	// The command may have been the first to get the signal that ends the runner, or to notice that it is fenced.
 	if ctx.Err() != nil || t.overdue() {
 		result.failure = ""

@@ -78,7 +78,7 @@ func (m *healthMonitor) run(ctx context.Context) *unhealthyError {
 		err := m.probeOnce(ctx)
 		switch {
 		case ctx.Err() != nil:
-			return nil
+			return nil //nolint:nilerr // a probe that was cancelled says nothing
 		case errors.Is(err, errProbeChanged):
 			started = began
 			passed = false

@@ -202,10 +202,11 @@ func (d AppDatabase) Drop(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	statements := dropDatabase(d.Name)
 	for _, snapshot := range snapshots {
-		statements += dropDatabase(d.copyName(snapshot))
+		if err := d.DeleteSnapshot(ctx, snapshot); err != nil {
+			return err
+		}
 	}
-	_, err = d.Member.sql(ctx, statements+fmt.Sprintf("DROP ROLE IF EXISTS %q", d.Name))
+	_, err = d.Member.sql(ctx, dropDatabase(d.Name)+fmt.Sprintf("DROP ROLE IF EXISTS %q", d.Name))
 	return err
 }

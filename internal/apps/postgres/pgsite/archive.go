@@ -136,7 +136,7 @@ func (m *Member) isOwnTimeline(ctx context.Context, name string) (bool, error) {
 		// Patroni archives for a server that is stopped. The archiver of one that runs must wait until Patroni is sure.
 		if _, err := m.output(ctx, "", m.Layout.program("pg_ctl"), "status",
 			"--pgdata="+filepath.Join(m.Layout.StateDir, dataDir)); err != nil {
-			return false, nil
+			return false, nil //nolint:nilerr // the status says that the server is stopped
 		}
 	}
 	if err == nil && timeline == 0 {
@@ -161,7 +161,7 @@ func (m *Member) removeArchived(ctx context.Context, name, kept string) error {
 	if err != nil {
 		return err
 	}
-	for _, version := range strings.Fields(string(list)) {
+	for version := range strings.FieldsSeq(string(list)) {
 		content, err := m.backrest(ctx, "repo-get", root+"/"+version)
 		if err != nil {
 			return err

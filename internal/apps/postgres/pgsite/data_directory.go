@@ -61,7 +61,7 @@ func (l Layout) describeData() (*postgres.DataDirectory, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer state.Close()
+	defer func() { _ = state.Close() }() // a directory has no buffer
 	keyID, err := state.ReadFile(accessKeyFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -86,7 +86,7 @@ func readStart(path string, size int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }() // it was only read
 	start := make([]byte, size)
 	_, err = io.ReadFull(f, start)
 	return start, err
@@ -146,7 +146,7 @@ func (m *Member) markData() error {
 	if err != nil {
 		return err
 	}
-	defer state.Close()
+	defer func() { _ = state.Close() }() // a directory has no buffer
 	content := m.Settings.AccessKeyID + "\n"
 	if old, _ := state.ReadFile(accessKeyFile); string(old) == content {
 		return nil

@@ -29,7 +29,7 @@ func (m *Member) withTemporaryServer(
 	if err != nil {
 		return fmt.Errorf("open the state directory: %w", err)
 	}
-	defer state.Close()
+	defer func() { _ = state.Close() }() // a directory has no buffer
 	unlock, err := lockDirectory(ctx, m.Layout.StateDir)
 	if err != nil {
 		return fmt.Errorf("wait for another restore: %w", err)
