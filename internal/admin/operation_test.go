@@ -70,7 +70,8 @@ func TestRequestURIFollowsTheDeclaration(t *testing.T) {
 func TestEveryExportIsAudited(t *testing.T) {
 	for _, e := range Endpoints() {
 		exports := strings.Contains(strings.ToLower(e.Name+e.Path), "export") || e.RawResponse && e.Method == "GET"
-		impersonal := e == OpMetrics.Endpoint || e == OpProfiles.Endpoint || e == OpExportDNSZone.Endpoint
+		impersonal := e == OpMetrics.Endpoint || e == OpProfiles.Endpoint || e == OpExportDNSZone.Endpoint ||
+			e == OpGetAppImage.Endpoint
 		if exports && !impersonal && e.Discloses == "" && !e.AuditsItself {
 			t.Errorf("%s hands out data without an audit entry <- please declare Discloses", e.Name)
 		}

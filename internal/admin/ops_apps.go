@@ -87,11 +87,11 @@ var (
 	OpPutAppImage = declare[RawBody, NoBody](appsSection, Endpoint{
 		Name: "PutAppImage", Method: "PUT", Path: "/v1/apps/{app}/images/{digest}",
 		Summary:    "Store the OCI archive of a local image.",
-		Permission: access.AdminManageKeys, NeedsNodeToken: true,
+		Permission: access.AdminManageKeys, NeedsNodeToken: true, NoTimeout: true,
 	})
 	OpGetAppImage = declare[NoBody, RawBody](appsSection, Endpoint{
 		Name: "GetAppImage", Method: "GET", Path: "/v1/apps/{app}/images/{digest}",
 		Summary:    "Get the OCI archive of a local image.",
-		Permission: access.AdminReadSecrets, NeedsNodeToken: true,
+		Permission: access.AdminReadSecrets, NeedsNodeToken: true, NoTimeout: true,
 	})
 )

@@ -7,6 +7,7 @@ import (
 
 	"grange/internal/admin"
 	"grange/internal/apps/postgres"
+	"grange/internal/cluster/catalog"
 	"grange/internal/store"
 )
 
@@ -14,11 +15,15 @@ func TestApplicationsPageShowsADatabaseThatIsDown(t *testing.T) {
 	w := newWorld(t)
 	b := w.browser().logIn("ada")
 	b.want("empty", b.get("/applications"), 200, "/applications", "grange postgres create main")
+	b.want("no machine", b.get("/applications"), 200, "/applications", "sudo grange app enable")
 
 	_, err := w.commandLine().CreatePostgres(t.Context(), postgres.CreateOptions{Name: "main"})
 	w.must(err)
 	lyon := postgres.Service{
 		Store: w.parts.Store, Catalog: w.parts.Catalog, ReloadRoutes: func(context.Context) {},
+		NodeZones: func(catalog.View) (map[string]string, error) {
+			return map[string]string{"": "lyon", "b": "lille"}, nil
+		},
 		LocalSite: func(context.Context) (postgres.LocalSite, error) { return postgres.LocalSite{Zone: "lyon"}, nil },
 	}
 	_, err = lyon.Join(t.Context(), "main", postgres.JoinOptions{Version: 15})

@@ -14,8 +14,11 @@ import (
 	"grange/internal/admin"
 	"grange/internal/admin/adminclient"
 	"grange/internal/admin/adminserver"
+	"grange/internal/apps/application"
 	"grange/internal/apps/lease"
 	"grange/internal/apps/postgres"
+	"grange/internal/apps/recipe"
+	"grange/internal/cluster/catalog"
 	"grange/internal/console/operator"
 	"grange/internal/console/shell"
 	"grange/internal/dns/dnszone"
@@ -42,9 +45,13 @@ func newAdminAPI(parts *storetest.Parts, members *people.People, reports *takedo
 	})
 	return adminserver.New(adminserver.Options{
 		Zones: zones, Takedown: reports,
-		Leases: lease.New(lease.Options{Store: parts.Store, Catalog: parts.Catalog}),
+		Applications: &application.Service{Catalog: parts.Catalog, Node: loneNode{}},
+		Leases:       lease.New(lease.Options{Store: parts.Store, Catalog: parts.Catalog}),
 		Postgres: &postgres.Service{
 			Store: parts.Store, Catalog: parts.Catalog,
+			NodeZones: func(catalog.View) (map[string]string, error) {
+				return map[string]string{"": "lyon", "b": "lille"}, nil
+			},
 			FailingUpstreams: func(context.Context, []*route.TCP) []postgres.RouteUpstream { return nil },
 		},
 		Catalog: parts.Catalog, Store: parts.Store, People: members, Token: "never sent",
@@ -66,6 +73,12 @@ func newAdminAPI(parts *storetest.Parts, members *people.People, reports *takedo
 	})
 }
 
+// loneNode is a node whose machine runs no applications. test/cluster has the pages of real ones.
+type loneNode struct{ application.Node }
+
+func (loneNode) Self() application.Peer    { return application.Peer{} }
+func (loneNode) Peers() []application.Peer { return nil }
+
 // operatorTexts are the keys that the pages for operators put together.
 func operatorTexts(t *testing.T, texts map[string]string) (keys []string) {
 	of := func(typeName string) []string { return constants(t, "../ops/health", typeName) }
@@ -81,6 +94,8 @@ func operatorTexts(t *testing.T, texts map[string]string) (keys []string) {
 		"part": of("ServiceName"), "part-state": append(of("State"), string(admin.Off)),
 		"step": constants(t, "operator", "procedureStep"), "disk": constants(t, "../cluster/block/disk", "State")[1:],
 		"postgres.state": of("State"), "postgres.member": constants(t, "../apps/postgres", "MemberState"),
+		"app.state": constants(t, "../apps/application", "State"), "app.phase": constants(t, "../apps/application", "Phase"),
+		"app.recipe": recipe.Names(), "app.site": {"holder", "standby"},
 		"postgres.phase": {"incomplete", "new", "unknown", "removed"},
 		"public.port":    constants(t, "../cluster/reach", "PortState"),
 		"public.node":    constants(t, "../cluster/reach", "NodeState")[1:],
@@ -104,7 +119,7 @@ func (w *world) operatorRoutes() []*shell.Route {
 
 var operatorPaths = strings.NewReplacer(
 	"{node}", "0123", "{bucket}", "letters", "{setting}", "policy", "{host}", "chat.localhost", "{channel}", "mail",
-	"{zone}", "example.org",
+	"{zone}", "example.org", "{recipe}", "synapse", "{app}", "chat",
 )
 
 func TestAMemberGetsNoPageForOperators(t *testing.T) {

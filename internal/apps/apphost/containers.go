@@ -141,7 +141,7 @@ func createArguments(r *application.Record, p *plan, index int) []string {
 		args = append(args, "--volume", filepath.Dir(dir.socket())+":"+application.DatabaseSocket+":ro")
 	}
 	for _, path := range c.Tmpfs {
-		args = append(args, "--tmpfs", fmt.Sprintf("%s:rw,exec,size=64m,mode=1777", path))
+		args = append(args, "--tmpfs", path+":rw,exec,size=64m,mode=755,U") // U gives it to the container's user
 	}
 	for i, file := range c.Files {
 		args = append(args, "--volume", dir.file(c.Name, i)+":"+file.Path+":ro")
