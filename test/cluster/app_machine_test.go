@@ -34,16 +34,19 @@ func (m *debianMachine) enableApplications() {
 		mkdir grange-app-.service.d; touch grange-app-.service.d/log.conf
 		printf '%s\n' '[Service]' Type=notify ExecStart=/usr/lib/systemd/systemd-journald >systemd-journald.service
 		systemctl daemon-reload; systemctl start systemd-journald`, "")
-	m.t.Cleanup(func() {
-		if m.t.Failed() && m.systemd.Running() {
-			m.thaw()
-			log := exec.Command("nsenter", "--target", m.pid, "--all", "--root", // the test's context has ended
-				"journalctl", "--no-pager", "--lines=60", "--unit=grange-app-*")
-			out, _ := log.CombinedOutput()
-			m.t.Logf("── applications on %s\n%s", m.host.Name, out)
-		}
-	})
 	m.typeLine("grange app enable", "")
+}
+
+// logApplicationsIfFailed must be deferred: the machines end with the test's context, before its clean-up.
+func (h *hosting) logApplicationsIfFailed() {
+	if !h.t.Failed() {
+		return
+	}
+	for _, m := range h.machines {
+		m.thaw()
+		out, _ := m.try("journalctl --no-pager --lines=60 --unit='grange-app-*'", "")
+		h.t.Logf("── applications on %s\n%s", m.host.Name, out)
+	}
 }
 
 // importImage gives root's Podman an image that assemble-image lays out, after extra has run in its root.

@@ -45,6 +45,7 @@ type appHosting struct {
 func TestApplications(t *testing.T) {
 	sideBySide(t, heavyLoad)
 	h := &appHosting{hosting: typeTheEvening(t)}
+	defer h.logApplicationsIfFailed()
 	h.machines["lyon"].refuses("grange app install synapse --host chat.example.org", "", "grange app enable")
 	for _, site := range siteNames {
 		h.machines[site].enableApplications()

@@ -164,8 +164,9 @@ func (h *hosting) checkConsolePages() {
 		must(t, err)
 		wantIn(t, got.body, want)
 	}
-	_, err := browser.send(t.Context(), http.MethodPost, page+"?do=rollback",
-		http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}, "confirm-rollback=guestbook&keep-data=on")
+	header := http.Header{"Content-Type": {"application/x-www-form-urlencoded"}, "Sec-Fetch-Site": {"same-origin"}}
+	_, err := browser.send(t.Context(), http.MethodPost, page+"?do=rollback", header,
+		"confirm-rollback=guestbook&keep-data=on")
 	must(t, err)
 	h.w.Await("the rollback has ended", func() error {
 		status, err := h.machines["lyon"].appStatus("guestbook")
