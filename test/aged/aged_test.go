@@ -97,6 +97,7 @@ func TestReferencesFromTheEarlierReleaseHoldOrFailClosed(t *testing.T) {
 	t.Parallel()
 	a := newAssociation(NewCluster(t, *earlier), 0)
 	a.addMember(steward)
+	a.AwaitOutput("bucket list --json", "_mta") // created in the background; it must not take one of the ids below
 	a.deleteFolder(a.addFolder(steward, "trial"))
 	flyers := a.addFolder(steward, "flyers")
 	taxes := a.addFolder(steward, "taxes")
