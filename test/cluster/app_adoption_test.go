@@ -42,7 +42,8 @@ func (h *appHosting) adoptWithImageFromRegistry() {
 	install := "grange app install ./guestbook.toml --name older --host older.example.org --image web=" + image +
 		" --image sidecar=" + image
 	m.refuses(install, "", "adopt")
-	m.refuses(strings.ReplaceAll(install, "book:1", "none:1")+" --adopt", "", `failed at the step "image": .*manifest unknown`)
+	m.refuses(strings.ReplaceAll(install, "book:1", "none:1")+" --adopt", "",
+		`failed at the step "image": .*manifest unknown`)
 	m.typeLine(install+" --adopt", "")
 	h.holderOf("older")
 	for _, kind := range []string{"rows", "files", "43"} { // it can write, too

@@ -135,7 +135,8 @@ func (h *hosting) rotateAppCredentials() {
 	account := strings.Fields(h.guestbookSetting("SMTP"))
 	must(t, h.sendAsGuestbook(account, account[3], "guestbook"))
 	h.w.Await("the guestbook's message arrives", func() error {
-		return wantMatch(h.visit("--user", "ada:"+eveningPassword, "imaps://mail.example.org/INBOX?SUBJECT%20guestbook"), `\d`)
+		return wantMatch(h.visit("--user", "ada:"+eveningPassword,
+			"imaps://mail.example.org/INBOX?SUBJECT%20guestbook"), `\d`)
 	})
 	if h.sendAsGuestbook(account, "ada@example.org", "forged") == nil {
 		t.Error("an application has written in a member's name")

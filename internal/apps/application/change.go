@@ -117,7 +117,8 @@ func (s *Service) restorePointAt(
 			return point, nil
 		}
 	}
-	return RestorePoint{}, refuse(phrase.Invalid, `%s has no snapshot that is so old: see "grange app status %[1]s"`, r.Name)
+	return RestorePoint{}, refuse(phrase.Invalid,
+		`%s has no snapshot that is so old: see "grange app status %[1]s"`, r.Name)
 }
 
 // restorePoints lists the snapshots of an application's directory, the oldest first.

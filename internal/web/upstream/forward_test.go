@@ -55,7 +55,7 @@ func TestThirdSiteForwardsTheConnectionsToAPrimary(t *testing.T) {
 	} {
 		client := a.connect()
 		client.expectServer("b")
-		a.o.Links.Down(b.o.Self) // each attempt to mend that link reports it again
+		a.o.Links.Down(b.o.Self) // each attempt to reconnect reports it again
 		client.expectServer("b")
 		linkDown()
 		client.expectReset()
