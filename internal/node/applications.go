@@ -3,13 +3,10 @@ package node
 import (
 	"cmp"
 	"context"
-	"log/slog"
 	"strconv"
 	"strings"
-	"time"
 
 	"grange/internal/apps/application"
-	"grange/internal/apps/lease"
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/id"
 	"grange/internal/mail/mta"
@@ -21,7 +18,8 @@ import (
 // openApplications comes before the kinds are declared. startApplications completes the service.
 func (n *node) openApplications(context.Context) error {
 	n.apps = &application.Service{
-		Store: n.store, Catalog: n.catalog, People: n.people, Node: applicationNode{n}, Now: n.clocks.NowOrLocal,
+		Store: n.store, Catalog: n.catalog, People: n.people, Node: applicationNode{n},
+		Now: n.clocks.NowOrLocal, ConfirmedNow: n.clocks.Now,
 	}
 	return nil
 }
@@ -34,27 +32,8 @@ func (n *node) startApplications(context.Context) error {
 			return n.apps.Handle(ctx, request)
 		},
 	})
-	n.run("application monitor", restartAfterPanic("application monitor", n.monitorApplications))
+	n.runMonitor("application monitor", n.apps.Monitor, func() {})
 	return nil
-}
-
-// monitorApplications carries on with their changes while this node leads the system group.
-func (n *node) monitorApplications(ctx context.Context) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(lease.MonitorInterval):
-		}
-		if !n.leads(id.SystemGroup) {
-			continue
-		}
-		pass, cancel := context.WithTimeout(ctx, leaseMonitorTimeout)
-		if err := n.apps.Monitor(pass); err != nil {
-			n.log.LogAttrs(ctx, slog.LevelDebug, "applications could not be checked", slog.Any("error", err))
-		}
-		cancel()
-	}
 }
 
 func (n *node) checkApplicationLogin(ctx context.Context, name, password string) error {

@@ -11,8 +11,8 @@ import (
 	"grange/internal/ops/health"
 )
 
-// leaseMonitorTimeout bounds one pass over the leases.
-const leaseMonitorTimeout = 5 * time.Minute
+// monitorTimeout bounds one pass over the leases or the applications.
+const monitorTimeout = 5 * time.Minute
 
 func (n *node) startLeases(context.Context) error {
 	n.leases = lease.New(lease.Options{
@@ -24,28 +24,30 @@ func (n *node) startLeases(context.Context) error {
 			}
 		},
 	})
-	n.run("lease monitor", restartAfterPanic("lease monitor", n.monitorLeases))
+	n.runMonitor("lease monitor", n.leases.Monitor, n.leases.ForgetProblems)
 	return nil
 }
 
-// monitorLeases watches the leases while this node leads the system group.
-func (n *node) monitorLeases(ctx context.Context) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(lease.MonitorInterval):
+// runMonitor calls check at intervals while this node leads the system group, and standBy while it does not.
+func (n *node) runMonitor(name string, check func(context.Context) error, standBy func()) {
+	n.run(name, restartAfterPanic(name, func(ctx context.Context) error {
+		for {
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-time.After(lease.MonitorInterval):
+			}
+			if !n.leads(id.SystemGroup) {
+				standBy()
+				continue
+			}
+			pass, cancel := context.WithTimeout(ctx, monitorTimeout)
+			if err := check(pass); err != nil {
+				n.log.LogAttrs(ctx, slog.LevelDebug, "check failed", slog.String("monitor", name), slog.Any("error", err))
+			}
+			cancel()
 		}
-		if !n.leads(id.SystemGroup) {
-			n.leases.ForgetProblems()
-			continue
-		}
-		pass, cancel := context.WithTimeout(ctx, leaseMonitorTimeout)
-		if err := n.leases.Monitor(pass); err != nil {
-			n.log.LogAttrs(ctx, slog.LevelDebug, "leases could not be checked", slog.Any("error", err))
-		}
-		cancel()
-	}
+	}))
 }
 
 // leaseFindings come from the node that monitors the leases, so that each is listed once.

@@ -48,9 +48,9 @@ func (s *Service) monitorOne(ctx context.Context, r *Record) error {
 		return s.awaitImages(ctx, r)
 	case r.InPhase(PhaseDropDatabase, PhaseErase):
 		return s.continueDeletion(ctx, r.Name)
-	case r.hasExpiredSnapshot(s.Now()):
+	case r.hasExpiredSnapshot(s.ConfirmedNow()):
 		_, err := s.update(ctx, r.Name, func(r *Record) error {
-			if r.hasExpiredSnapshot(s.Now()) {
+			if r.hasExpiredSnapshot(s.ConfirmedNow()) {
 				r.Previous.Snapshot = ""
 			}
 			return nil

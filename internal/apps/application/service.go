@@ -25,6 +25,8 @@ type Service struct {
 	Node     Node
 	// Now is the cluster's time.
 	Now func() time.Time
+	// ConfirmedNow is the time by which snapshots expire. It is the zero time while the cluster's time is in doubt.
+	ConfirmedNow func() time.Time
 
 	agent agentState
 	// cleanedFor are the digests that the records named when Monitor last deleted unused images; nil: it
