@@ -7,6 +7,10 @@ const (
 	// transfers aims lower, and so yields to other links of the same uplink.
 	targetDelay           = 25 * time.Millisecond
 	backgroundTargetDelay = 15 * time.Millisecond
+	// Jitter beyond ownJitter, which the pacing itself causes, raises the target by up to maxJitterAllowance. Otherwise
+	// a link over Wi-Fi or a mobile line would take random delay for its queue, and slow down to minRate.
+	ownJitter          = 8 * time.Millisecond
+	maxJitterAllowance = 75 * time.Millisecond
 	// sampleEvery is the shortest time between two samples.
 	sampleEvery = 100 * time.Millisecond
 	// pauseTime without a sample means that nothing was sent; after forgetTime the rate is measured anew.
@@ -40,6 +44,8 @@ type controller struct {
 	sampled time.Time
 	period  time.Time        // when the present basePeriod began
 	base    [2]time.Duration // of the present period and the one before
+	rtt     time.Duration    // of the last sample
+	jitter  time.Duration    // the mean change of the round trip between samples, as in RFC 3550, section 6.4.1
 }
 
 // update takes a sample whose acked counts from the sample before.
@@ -51,6 +57,7 @@ func (c *controller) update(now time.Time, s sample, target time.Duration) {
 	}
 	if elapsed > pauseTime || c.base[0] < lanRTT {
 		c.period, c.base = now.Truncate(basePeriod), [2]time.Duration{s.minRTT, s.minRTT}
+		c.rtt = s.rtt
 		return
 	}
 	if s.acked == 0 || s.minRTT < lanRTT {
@@ -62,14 +69,19 @@ func (c *controller) update(now time.Time, s sample, target time.Duration) {
 	}
 	c.base[0] = min(c.base[0], s.rtt)
 	delay := s.rtt - min(c.base[0], c.base[1])
-	// This rate would take the queue to the target in the time that the next sample needs to show it.
+	c.jitter += ((s.rtt - c.rtt).Abs() - c.jitter) / 16
+	c.rtt = s.rtt
+	target += min(4*max(0, c.jitter-ownJitter), maxJitterAllowance)
+	// This factor would take the queue to the target in the time that the next sample needs to show it.
 	gain := 1 + float64(target-delay)/float64(s.rtt+sampleEvery)
-	rate := max(float64(s.acked)/elapsed.Seconds()*gain+rateStep, minRate)
+	delivered := float64(s.acked) / elapsed.Seconds()
 	switch {
 	case delay > target:
-		c.rate = rate
+		c.rate = max(delivered*gain+rateStep, minRate)
+	case c.rate > 0 && delivered > c.rate/2 && delay < target/2: // a sender that waits for the processor is late
+		c.rate = max(c.rate, delivered)*gain + rateStep
 	case c.rate > 0: // a sender that has little to send says nothing against the path
-		c.rate = max(c.rate, rate)
+		c.rate = max(c.rate, delivered*gain+rateStep)
 	}
 }
 
