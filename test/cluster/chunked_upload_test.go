@@ -50,7 +50,14 @@ func TestChunkedUploadCrossesEachUplinkOnce(t *testing.T) {
 		send(1, http.MethodPut, fmt.Sprint(upload, "/", i+1), content[i*chunkBytes:][:chunkBytes], "Destination", file)
 	}
 	send(1, "MOVE", upload+"/.file", nil, "Destination", file, "OC-Checksum", fmt.Sprintf("SHA1:%x", sha1.Sum(content)))
-	for node := 2; node <= 3; node++ { // a replica that is still on its way would be fetched, and counted
+	// The third replica follows the acknowledgement. A read before its arrival would fetch it a second time.
+	soon(t, "both replicas have left", func() error {
+		if bytes := sent() - before; bytes < 2*int64(len(content)) {
+			return fmt.Errorf("%d bytes were sent", bytes)
+		}
+		return nil
+	})
+	for node := 2; node <= 3; node++ { // whatever else they lack is fetched, and counted
 		if send(node, http.MethodGet, file, nil) != string(content) {
 			t.Errorf("node %d has other content", node)
 		}

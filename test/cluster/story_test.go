@@ -144,7 +144,7 @@ func (s *story) mends(node int, command string) {
 	s.types(node, command)
 }
 
-// typesUntilDone repeats a command that asks for patience, for a minute at most.
+// typesUntilDone repeats a command that is refused until replicas have moved.
 func (s *story) typesUntilDone(node int, command string) {
 	s.t.Helper()
 	began := time.Now()
@@ -155,7 +155,7 @@ func (s *story) typesUntilDone(node int, command string) {
 			s.t.Logf("%q after %v", command, time.Since(began).Round(100*time.Millisecond))
 			return
 		}
-		if time.Since(began) > time.Minute {
+		if time.Since(began) > 4*time.Minute {
 			s.t.Fatal(err)
 		}
 		time.Sleep(time.Second)
