@@ -56,7 +56,8 @@ func (c *controller) update(now time.Time, s sample, target time.Duration) {
 		c.rate = 0
 	}
 	if elapsed > pauseTime || c.base[0] < lanRTT {
-		c.period, c.base = now.Truncate(basePeriod), [2]time.Duration{s.minRTT, s.minRTT}
+		base := min(s.rtt, s.minRTT+targetDelay) // whatever queue there is now is not this link's
+		c.period, c.base = now.Truncate(basePeriod), [2]time.Duration{base, base}
 		c.rtt = s.rtt
 		return
 	}

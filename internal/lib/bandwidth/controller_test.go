@@ -121,3 +121,17 @@ func TestLANIsNotPaced(t *testing.T) {
 		t.Errorf("got a rate of %v", c.rate)
 	}
 }
+
+// An upload at the other site delays the acknowledgements of what is sent to it.
+func TestATransferStartsUnpacedBesideAQueueThatWasThereBefore(t *testing.T) {
+	const rtt = 30 * time.Millisecond
+	for queue, isPaced := range map[time.Duration]bool{30 * time.Millisecond: false, 100 * time.Millisecond: true} {
+		var c controller
+		for i := range 20 {
+			c.update(time.Unix(1e9, 0).Add(time.Duration(i)*sampleEvery), sample{10_000, rtt + queue, rtt}, targetDelay)
+		}
+		if (c.rate > 0) != isPaced {
+			t.Errorf("beside a queue of %v: got a rate of %v, want paced: %v", queue, c.rate, isPaced)
+		}
+	}
+}
