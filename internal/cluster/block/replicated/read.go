@@ -7,6 +7,7 @@ import (
 
 	"grange/internal/cluster/block"
 	"grange/internal/cluster/block/pool"
+	"grange/internal/lib/bandwidth"
 	"grange/internal/lib/id"
 )
 
@@ -32,7 +33,9 @@ func (s *Store) ReadAt(ctx context.Context, addr block.Address, dst []byte, off 
 			return 0, ctx.Err()
 		}
 	}
-	return s.readAnywhere(ctx, addr, dst[:min(len(dst), block.SizeMax)], off, id.Node{})
+	dst = dst[:min(len(dst), block.SizeMax)]
+	key := readKey{addr, off, len(dst), bandwidth.FlowOf(ctx).Class}
+	return s.shared.do(ctx, key, dst, func() (int, error) { return s.readAnywhere(ctx, addr, dst, off, id.Node{}) })
 }
 
 func (s *Store) readLocal(ctx context.Context, addr block.Address, dst []byte, off int64) (int, error) {

@@ -31,6 +31,7 @@ type Store struct {
 	pace      func(ctx context.Context, bytes int) error
 	puts      gauge // of the node's own copies
 	reads     gauge
+	shared    sharedReads
 	latency   latencies
 	rounds    rounds // of deliveries
 	count     counters
@@ -76,6 +77,7 @@ func New(o Options) (*Store, error) {
 	if s.renew == nil {
 		s.renew = func(context.Context) error { return nil }
 	}
+	s.shared.running = map[readKey]*sharedRead{}
 	s.mu.live = map[*transfer]struct{}{}
 	s.mu.behind = map[block.Address]map[*transfer]struct{}{}
 	s.mu.lag = map[id.Node]lag{}
