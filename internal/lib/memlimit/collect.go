@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"runtime/debug"
+	"runtime/metrics"
 	"time"
 
 	"grange/internal/lib/cadence"
@@ -18,6 +19,9 @@ const (
 	collectBusy, collectQuiet = 300, 100
 	// collectRest is for how many looks there must be few collections before the node is quiet again.
 	collectRest = 10
+	// releaseBytes is how much must have been allocated for a quiet node to return memory again. A slow machine leaves
+	// as much garbage as a fast one, without ever collecting often.
+	releaseBytes = 16 << 20
 )
 
 // PaceCollector lets garbage wait longer while there is much of it, and memory for it. A node uses little memory, so
@@ -29,36 +33,55 @@ func PaceCollector(ctx context.Context) error {
 		return nil
 	}
 	defer debug.SetGCPercent(collectQuiet)
-	cycles := func() int64 {
-		var stats debug.GCStats
-		debug.ReadGCStats(&stats)
-		return stats.NumGC
-	}
+	samples := []metrics.Sample{{Name: "/gc/cycles/automatic:gc-cycles"}, {Name: "/gc/heap/allocs:bytes"}}
 	tick := cadence.NewTicker(collectLook)
 	defer tick.Stop()
-	busy, quiet := false, 0
-	for last, first := cycles(), true; ; first = false {
+	var pacer collectorPacer
+	for first := true; ; first = false {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
 		}
-		now := cycles()
+		metrics.Read(samples)
+		wasBusy := pacer.isBusy
+		release := pacer.observe(samples[0].Value.Uint64(), samples[1].Value.Uint64())
 		switch {
-		case now-last >= collectOften && !busy:
-			busy = true
+		case pacer.isBusy && !wasBusy:
 			debug.SetGCPercent(collectBusy)
-		case first:
-			debug.FreeOSMemory()
-		case now > last && busy:
-			quiet = 0
-		case busy:
-			if quiet++; quiet >= collectRest {
-				busy, quiet = false, 0
-				debug.SetGCPercent(collectQuiet)
-				debug.FreeOSMemory()
-			}
+		case wasBusy && !pacer.isBusy:
+			debug.SetGCPercent(collectQuiet)
 		}
-		last = now
+		if release || first {
+			debug.FreeOSMemory()
+		}
 	}
+}
+
+// collectorPacer decides from the runtime's counters whether the node is busy, and when to return memory.
+type collectorPacer struct {
+	isBusy     bool
+	cycles     uint64 // at the last look; 0: there was none
+	quietLooks int    // in a row without a collection
+	releasedAt uint64 // the allocated bytes when memory was last returned
+}
+
+// observe takes the numbers of collections and of allocated bytes since the start.
+func (p *collectorPacer) observe(cycles, allocated uint64) (release bool) {
+	p.isBusy = p.isBusy || p.cycles > 0 && cycles-p.cycles >= collectOften
+	p.quietLooks++
+	if cycles > p.cycles {
+		p.quietLooks = 0
+	}
+	p.cycles = cycles
+	if p.quietLooks < collectRest {
+		return false
+	}
+	p.isBusy = false
+	if allocated-p.releasedAt < releaseBytes {
+		return false
+	}
+	p.quietLooks = 0
+	p.releasedAt = allocated
+	return true
 }
