@@ -1,7 +1,7 @@
 # The linter takes the small matters off people's minds. That imports point down only is a test, internal/lint.
 version: "2"
 run:
-  build-tags: [accept, aged, cluster, conform, migration] # the tests that drive the built program
+  build-tags: [accept, aged, cluster, compare, conform, migration] # the tests that drive the built program
 linters:
   default: none
   enable: [bodyclose, contextcheck, depguard, errcheck, errname, errorlint, exhaustive, fatcontext, govet,
