@@ -16,12 +16,8 @@ import (
 	"grange/internal/mail/imap/imaptest"
 )
 
-// The anonymous memory that an idle node with all services and 200 people stays under, in bytes: alone after little
-// use, and in a cluster after more. The aim for both is the first; docs/reference/benchmarks.md has the figures.
-const (
-	usedAloneMax   = 120_000_000
-	usedClusterMax = 220_000_000
-)
+// usedMax is the anonymous memory that an idle node with all services and 200 people stays under, in bytes.
+const usedMax int64 = 120_000_000
 
 // allServices is a node on which every service is on.
 type allServices struct {
@@ -118,7 +114,6 @@ func TestUsedNodeIsSmallAgain(t *testing.T) {
 		if *full {
 			time.Sleep(3 * time.Minute) // the figure of docs/reference/benchmarks.md is that of this moment
 		}
-		usedMax := int64(pick(usedAloneMax, usedClusterMax))
 		for i, n := range nodes {
 			within(t, 3*time.Minute, func() bool { return n.anonymousMemory() < usedMax }, func() string {
 				return fmt.Sprintf("node %d keeps %d MB, want less than %d", i, n.anonymousMemory()/1e6, usedMax/1e6)
