@@ -68,7 +68,8 @@ func (s *Service) checkHandover(ctx context.Context, l *leaseState, request hand
 	if request.Zone != "" {
 		where = "in zone " + request.Zone
 	}
-	return refuse(phrase.InUse, `%s has no standby %.80s: start "grange run %[1]s" there first`, l.name, where)
+	return refuse(phrase.InUse, `%s has no standby %.80s: start "grange run %[1]s" there first, or for an application `+
+		`run "sudo grange app enable"`, l.name, where)
 }
 
 // suits reports whether a standby may accept the request.

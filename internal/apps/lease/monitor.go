@@ -63,6 +63,12 @@ func Wanted(v catalog.View) (names []string, err error) {
 	return names, err
 }
 
+// IsStopped reports whether v has a lease that an operator has stopped.
+func IsStopped(v catalog.View, name string) bool {
+	r, err := records.Get(v, name)
+	return err == nil && r.Stopped
+}
+
 // Monitor makes one pass over all leases. It expires silent holders and standbys, withdraws forgotten hand-overs, and
 // updates Problems. Failover does not depend on it. Without leases it reads only the local catalog.
 func (s *Service) Monitor(ctx context.Context) error {

@@ -9,6 +9,7 @@ import (
 	"grange/internal/admin"
 	"grange/internal/admin/adminserver"
 	"grange/internal/apps/application"
+	"grange/internal/apps/lease"
 	"grange/internal/cluster/catalog"
 	"grange/internal/lib/id"
 	"grange/internal/mail/mta"
@@ -26,12 +27,13 @@ func RouteFindings(ctx context.Context, v catalog.View, router *upstream.Router)
 	if err != nil {
 		return []health.Finding{health.Found(health.Degraded, "routes-unreadable", err)}
 	}
+	all = slices.DeleteFunc(all, func(r health.Route) bool { return lease.IsStopped(v, r.Lease) })
 	AddUpstreamHealth(ctx, router, all)
 	findings := health.CheckRoutes(all)
 	for i, finding := range findings {
-		lease := all[slices.IndexFunc(all, func(r health.Route) bool { return r.Name() == finding.Subject })].Lease
-		if application.Exists(v, lease) {
-			findings[i] = finding.Advise("do.app-status", lease)
+		name := all[slices.IndexFunc(all, func(r health.Route) bool { return r.Name() == finding.Subject })].Lease
+		if application.Exists(v, name) {
+			findings[i] = finding.Advise("do.app-status", name)
 		}
 	}
 	return findings

@@ -3,8 +3,10 @@ package status
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"grange/internal/admin/adminserver"
+	"grange/internal/apps/lease"
 	"grange/internal/cluster/catalog"
 	"grange/internal/cluster/membership"
 	"grange/internal/lib/id"
@@ -21,6 +23,7 @@ func TCPRouteFindings(
 	if err != nil {
 		return []health.Finding{health.Found(health.Degraded, "routes-unreadable", err)}
 	}
+	all = slices.DeleteFunc(all, func(r *route.TCP) bool { return lease.IsStopped(v, r.Lease) })
 	return health.CheckTCPRoutes(DescribeTCPRoutes(ctx, router, members, all))
 }
 
