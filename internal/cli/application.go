@@ -62,7 +62,8 @@ account, and wait until it answers. RECIPE is a name from "grange app list", or
 the path of a file such as ./wiki.toml.
 
 The installation goes on if this command is interrupted. Repeat the command after
-a failure, or to bring back an application that was removed with its data kept.`,
+a failure. To bring back an application that was removed with its data kept, give
+its name as RECIPE: it returns with the version that last ran.`,
 	}
 	flags := c.Flags()
 	flags.StringVar(&o.Host, "host", "", "the application's host `NAME`, which cannot be changed later")
@@ -222,10 +223,11 @@ command with --delete-data. Backups keep their copies until they expire.`,
 
 func (a *app) appRecipeCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "recipe RECIPE", Short: "Print a shipped recipe, or check a file", Args: exactly("RECIPE"),
-		Long: `Print a recipe that comes with Grange, as a start for one of your own. Given the
-path of a file, check that and print its first mistake.`,
-		RunE: func(_ *cobra.Command, args []string) error {
+		Use: "recipe RECIPE", Short: "Print a recipe, or check a file", Args: exactly("RECIPE"),
+		Long: `Print a recipe that comes with Grange, as a start for one of your own, or else the
+recipe of the application with that name. Given the path of a file, check that and
+print its first mistake.`,
+		RunE: func(cmd *cobra.Command, args []string) error {
 			source, err := appSource(args[0], nil)
 			if err != nil {
 				return err
@@ -234,6 +236,9 @@ path of a file, check that and print its first mistake.`,
 				return a.show(map[string]bool{"valid": true}, func(w io.Writer) { fmt.Fprintln(w, args[0], "is valid.") })
 			}
 			text, found := recipe.Shipped(args[0])
+			if !found {
+				text, found = a.installedRecipe(cmd.Context(), args[0])
+			}
 			if !found {
 				return usage("there is no recipe %q: choose one of %s", args[0], strings.Join(recipe.Names(), ", "))
 			}
@@ -244,4 +249,17 @@ path of a file, check that and print its first mistake.`,
 			return err
 		},
 	}
+}
+
+// installedRecipe returns the cluster's copy of an application's recipe, if a node answers and has that application.
+func (a *app) installedRecipe(ctx context.Context, name string) (text string, found bool) {
+	client, err := a.client()
+	if err != nil {
+		return "", false
+	}
+	assignment, err := client.AppAssignment(ctx, name, "true")
+	if err != nil {
+		return "", false
+	}
+	return assignment.Record.Current.Recipe, true
 }

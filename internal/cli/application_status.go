@@ -64,8 +64,10 @@ func appNote(s application.Status) string {
 	switch {
 	case s.Change != "":
 		return fmt.Sprintf("%s under way", s.Change)
-	case s.Failure != nil:
+	case s.State == application.Failed:
 		return "failed at the step " + s.Failure.Step
+	case s.Failure != nil:
+		return "the last change failed at the step " + s.Failure.Step
 	case s.Outdated && s.State != application.Removed:
 		return "has a newer recipe"
 	}
@@ -237,10 +239,14 @@ func appOutcome(s application.Status, what string) error {
 		return fmt.Errorf(`the %s failed, and so did the way back, which is being repeated: %s`, what, s.Stuck)
 	case s.Failure == nil:
 		return nil
-	case s.State == application.Failed:
-		return fmt.Errorf("the installation failed at the step %q: %s\n"+
-			`see "grange app logs %s", and repeat this command when the cause is gone`, s.Failure.Step, s.Failure.Error, s.Name)
 	}
-	return fmt.Errorf("the %s failed at the step %q: %s\n"+
-		`%s keeps its earlier version and data: see "grange app logs %[4]s"`, what, s.Failure.Step, s.Failure.Error, s.Name)
+	logs := "grange app logs " + s.Name
+	if s.Failure.Node != "" {
+		logs += " --site " + s.Failure.Node
+	}
+	advice := fmt.Sprintf("%s keeps its earlier version and data: see %q", s.Name, logs)
+	if s.State == application.Failed {
+		advice = fmt.Sprintf("see %q, and repeat this command when the cause is gone", logs)
+	}
+	return fmt.Errorf("the %s failed at the step %q: %s\n%s", what, s.Failure.Step, s.Failure.Error, advice)
 }

@@ -215,7 +215,8 @@ func TestAChangeEndsOnceWhicheverMachineReports(t *testing.T) {
 	n.advance("blog", application.PhaseTrial, &application.Failure{Step: "start", Error: "exit status 3"})
 	n.must(n.api.AdvanceApp(t.Context(), "blog", onTrial)) // a former holder is late
 	n.advance("blog", application.PhaseRevert, nil)
-	if r := n.record("blog"); r.Current.ID != first || r.Previous != nil || r.Failure == nil || r.Change != nil {
+	n.want("app list", "the last change failed at the step start")
+	if r := n.record("blog"); r.Current.ID != first || r.Previous != nil || r.Failure.Node == "" || r.Change != nil {
 		t.Fatalf("after a failed upgrade: %+v", r)
 	}
 
@@ -236,6 +237,39 @@ func TestAChangeEndsOnceWhicheverMachineReports(t *testing.T) {
 		!r.IsObsoleteSnapshot(onTrial.ChangeID) || r.IsObsoleteSnapshot("before-1-import") {
 		t.Errorf("after an upgrade: %+v, and the archive %q", r, &archive)
 	}
+	// No machine has taken the directory's snapshot, which is as if an operator had deleted it.
+	n.want("app status blog", "only with --keep-data")
+	n.want("app rollback blog --confirm blog", "expired or was deleted", "exit code")
 	n.want("app upgrade blog", "not the recipe's image", "exit code")
 	n.want("app upgrade blog --recipe vaultwarden --image localhost/a:1", "cannot gain or lose", "exit code")
+}
+
+func TestAnInstallationOnKeptDataStartsTheVersionThatLastRan(t *testing.T) {
+	n := newAppNode(t)
+	text, _ := recipe.Shipped("writefreely")
+	own := blog
+	own.Source = application.Source{RecipeText: "# mine\n" + text, Images: map[string]string{"": "localhost/mine:2"}}
+	n.install(own)
+	n.want("app install synapse --host blog.old.example", "the application blog has the host", "exit code")
+	n.want("app remove blog")
+	n.want("app recipe blog", `\A# mine\n`)
+	n.want("app install writefreely --name blog --host blog.old.example", "is from localhost/mine:2", "exit code")
+
+	for _, source := range []application.Source{{Recipe: "blog"}, {RecipeText: own.RecipeText}} {
+		n.install(application.InstallOptions{Name: "blog", Host: own.Host, Source: source})
+		if r := n.record("blog").Current; r.Recipe != own.RecipeText || r.Images["writefreely"].Name != "localhost/mine:2" {
+			t.Errorf("installed from %+v: got %+v", source, r)
+		}
+		n.want("app remove blog")
+	}
+}
+
+func TestTheRoutesOfAStoppedApplicationRaiseNoAlert(t *testing.T) {
+	n := newAppNode(t)
+	n.install(blog)
+	n.useLease("blog")
+	isReported := func() bool { return strings.Contains(n.want("status"), "no program behind blog.old.example") }
+	n.await(application.Readiness{}, "the route is reported", isReported)
+	n.want("lease stop blog")
+	n.await(application.Readiness{}, "the report has ended", func() bool { return !isReported() })
 }

@@ -92,6 +92,9 @@ func (s *Server) getAppAssignment(r *http.Request) (application.Assignment, erro
 }
 
 func (s *Server) advanceApp(r *http.Request, p application.Progress) error {
+	if p.Failure != nil { // a machine reports to its own node
+		p.Failure.Node = s.o.Applications.Node.Self().Name
+	}
 	return s.o.Applications.Advance(r.Context(), r.PathValue("app"), p)
 }
 

@@ -3,7 +3,6 @@ package application
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"grange/internal/apps/recipe"
@@ -50,7 +49,7 @@ func checkChosenImages(current Release, source Source) error {
 	}
 	for _, c := range parsed.Containers {
 		running := current.Images[c.Name].Name
-		if running != c.Image && source.Images[c.Name] == "" && source.Images[""] == "" {
+		if running != c.Image && !source.choosesImage(c.Name) {
 			return refuse(phrase.Invalid, "%s runs %s, which is not the recipe's image: say which image it should run",
 				c.Name, running)
 		}
@@ -68,12 +67,13 @@ func (s *Service) Rollback(ctx context.Context, by people.Actor, name string, ke
 		if keepData {
 			return change, nil
 		}
-		if r.Previous.Snapshot == "" {
-			return change, refuse(phrase.InUse, "the snapshot from before the last change of %s has expired: only its "+
-				"release can be rolled back, with the present data", name)
-		}
 		change.Data = &RestorePoint{Snapshot: r.Previous.Snapshot}
-		return change, nil
+		hasData, err := s.hasRollbackData(ctx, r)
+		if err == nil && !hasData {
+			err = refuse(phrase.InUse, "the snapshot from before the last change of %s has expired or was deleted: only "+
+				"its release can be rolled back, with the present data", name)
+		}
+		return change, err
 	})
 }
 
@@ -95,43 +95,6 @@ func (s *Service) Restore(ctx context.Context, by people.Actor, name string, at 
 	return s.begin(ctx, by, name, func(r *Record) (Change, error) {
 		return Change{Kind: Restore, Target: r.Current, Data: &point}, nil
 	})
-}
-
-func (s *Service) restorePointAt(
-	ctx context.Context, r *Record, parsed *recipe.Recipe, at time.Time,
-) (RestorePoint, error) {
-	switch {
-	case parsed.Directory == nil && parsed.Database == nil:
-		return RestorePoint{}, refuse(phrase.Invalid, "%s keeps no data", r.Name)
-	case at.IsZero() || at.After(s.Now()):
-		return RestorePoint{}, refuse(phrase.Invalid, "give a time in the past")
-	case parsed.Directory == nil:
-		return RestorePoint{Time: at}, nil
-	}
-	points, err := s.restorePoints(ctx, r.Name)
-	if err != nil {
-		return RestorePoint{}, err
-	}
-	for _, point := range slices.Backward(points) {
-		if !point.Time.Truncate(time.Second).After(at) {
-			return point, nil
-		}
-	}
-	return RestorePoint{}, refuse(phrase.Invalid,
-		`%s has no snapshot that is so old: see "grange app status %[1]s"`, r.Name)
-}
-
-// restorePoints lists the snapshots of an application's directory, the oldest first.
-func (s *Service) restorePoints(ctx context.Context, name string) (points []RestorePoint, _ error) {
-	snapshots, err := s.Leases.Snapshots(ctx, name)
-	if isNotFound(err) {
-		return nil, nil
-	}
-	for _, snapshot := range snapshots {
-		points = append(points, RestorePoint{Snapshot: snapshot.Name, Time: snapshot.Time})
-	}
-	slices.SortStableFunc(points, func(a, b RestorePoint) int { return a.Time.Compare(b.Time) })
-	return points, err
 }
 
 // begin stores the change that describe returns for the present record.
@@ -225,7 +188,7 @@ type Progress struct {
 // Advance applies a report. One that is outdated changes nothing, so the caller must read the record again.
 func (s *Service) Advance(ctx context.Context, name string, p Progress) error {
 	if p.Failure != nil {
-		p.Failure = &Failure{Step: shorten(p.Failure.Step), Error: shorten(p.Failure.Error)}
+		p.Failure = &Failure{Step: shorten(p.Failure.Step), Error: shorten(p.Failure.Error), Node: p.Failure.Node}
 	}
 	r, err := s.update(ctx, name, func(r *Record) error {
 		switch {

@@ -56,13 +56,9 @@ func (s *Service) Install(ctx context.Context, by people.Actor, o InstallOptions
 	if err := lease.ValidName(o.Name); err != nil {
 		return err
 	}
-	release, parsed, err := newRelease(o.Source, s.Node.Self().ID.String())
-	if err != nil {
-		return err
-	}
 	var r *Record
-	err = db.Retry(ctx, func() (err error) {
-		r, err = s.storeInstallation(ctx, o, release, parsed)
+	err := db.Retry(ctx, func() (err error) {
+		r, err = s.storeInstallation(ctx, o)
 		return err
 	})
 	if err != nil {
@@ -71,9 +67,7 @@ func (s *Service) Install(ctx context.Context, by people.Actor, o InstallOptions
 	return s.publish(ctx, by, r.Name)
 }
 
-func (s *Service) storeInstallation(
-	ctx context.Context, o InstallOptions, release Release, parsed *recipe.Recipe,
-) (*Record, error) {
+func (s *Service) storeInstallation(ctx context.Context, o InstallOptions) (*Record, error) {
 	v, err := s.read(ctx)
 	if err != nil {
 		return nil, err
@@ -83,10 +77,14 @@ func (s *Service) storeInstallation(
 		return nil, err
 	}
 	r := row.Value
+	release, parsed, err := r.releaseToInstall(o.Source, s.Node.Self().ID.String())
+	if err != nil {
+		return nil, err
+	}
 	if row.Revision == 0 {
 		err = s.initialize(ctx, v, r, o)
 	} else {
-		err = cmp.Or(checkRepeatable(r, o), r.checkSameStorage(parsed))
+		err = cmp.Or(checkRepeatable(r, o), r.checkSameStorage(parsed), r.checkSameImages(release, o.Source))
 	}
 	if err != nil {
 		return nil, err
@@ -213,6 +211,9 @@ func (s *Service) checkRequirements(
 	case parsed.Login != nil && addresses.Issuer == "":
 		return refuse(phrase.InUse, "%s needs logins: set console.domain first", parsed.Title)
 	}
+	if err := checkHostIsFree(v, r); err != nil {
+		return err
+	}
 	if _, err := s.routeChanges(v, r, parsed); err != nil {
 		return err
 	}
@@ -227,6 +228,17 @@ func (s *Service) checkRequirements(
 		return refuse(phrase.InUse, "%s is a local image: give it on the enabled machine that has it", name)
 	}
 	return nil
+}
+
+// checkHostIsFree keeps applications from sharing an origin, and so their cookies, even if their paths differ.
+func checkHostIsFree(v catalog.View, r *Record) error {
+	others, err := records.List(v)
+	for _, other := range others {
+		if other.Name != r.Name && other.Host == r.Host && !other.Removed {
+			return refuse(phrase.Exists, "the application %s has the host %s: choose another one", other.Name, r.Host)
+		}
+	}
+	return err
 }
 
 // imageWithoutMachine names a local image that is not in the store yet, and whose machine is not among the sites.

@@ -151,6 +151,8 @@ type RestorePoint struct {
 type Failure struct {
 	Step  string `json:"step"`
 	Error string `json:"error"`
+	// Node is the name of the node whose machine has the log; empty if Error names it.
+	Node string `json:"node,omitempty"`
 }
 
 var records = db.Setting[Record]{Prefix: catalog.ApplicationSettings}

@@ -61,6 +61,45 @@ func newRelease(source Source, node string) (Release, *recipe.Recipe, error) {
 	return release, parsed, err
 }
 
+// releaseToInstall is newRelease for a record that may have data from an earlier installation. An installation takes no
+// snapshot, so with the same recipe it returns to the version that last ran. The application's name stands for that.
+func (r *Record) releaseToInstall(source Source, node string) (Release, *recipe.Recipe, error) {
+	isSameRecipe := source.RecipeText == r.Current.Recipe
+	if source.Recipe != "" {
+		isSameRecipe = source.RecipeText == "" && (source.Recipe == r.Current.Shipped || source.Recipe == r.Name)
+	}
+	if !r.HasData || !isSameRecipe {
+		return newRelease(source, node)
+	}
+	release, parsed, err := newRelease(Source{RecipeText: r.Current.Recipe, Images: source.Images}, node)
+	release.Shipped = r.Current.Shipped
+	for container, image := range r.Current.Images {
+		if image.Node != "" {
+			image.Digest = "" // a removal deletes the store's copy
+		}
+		if !source.choosesImage(container) {
+			release.Images[container] = image
+		}
+	}
+	return release, parsed, err
+}
+
+func (s Source) choosesImage(container string) bool {
+	return s.Images[container] != "" || s.Images[""] != ""
+}
+
+// checkSameImages refuses an installation whose recipe would silently start another version on the data that was kept.
+func (r *Record) checkSameImages(next Release, source Source) error {
+	for _, container := range slices.Sorted(maps.Keys(next.Images)) {
+		last, ran := r.Current.Images[container]
+		if r.HasData && ran && last.Name != next.Images[container].Name && !source.choosesImage(container) {
+			return refuse(phrase.Invalid, `the data of %s is from %s: run "grange app install %[1]s --host %[3]s", and `+
+				"then upgrade it, which takes a snapshot", r.Name, last.Name, r.Host)
+		}
+	}
+	return nil
+}
+
 // imageNames returns the image of each container.
 func imageNames(parsed *recipe.Recipe, chosen map[string]string) (map[string]string, error) {
 	names := map[string]string{}

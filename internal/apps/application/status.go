@@ -55,7 +55,7 @@ type Status struct {
 
 	// Rollback is what a rollback would return to.
 	Rollback *RollbackStatus `json:"rollback,omitempty"`
-	// Snapshots are the times to which the directory can be restored, the newest first. Lists leave them out.
+	// Snapshots are the times to which the application can be restored, the newest first. Lists leave them out.
 	Snapshots []time.Time `json:"snapshots,omitempty"`
 }
 
@@ -136,7 +136,12 @@ func (s *Service) Status(ctx context.Context, name string) (Status, error) {
 	if err != nil || r.Change != nil || !r.Installed {
 		return status, err
 	}
-	points, err := s.restorePoints(ctx, name)
+	if status.Rollback != nil {
+		if status.Rollback.HasData, err = s.hasRollbackData(ctx, r); err != nil {
+			return status, err
+		}
+	}
+	points, err := s.restorePoints(ctx, name, s.earliestDatabaseTime(ctx, r))
 	for _, point := range slices.Backward(points) {
 		status.Snapshots = append(status.Snapshots, point.Time)
 	}
