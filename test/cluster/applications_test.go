@@ -302,8 +302,16 @@ func (h *appHosting) upgradeGrange() {
 		must(h.t, os.Link(deb, filepath.Join(m.host.Dir, "new.deb")))
 		m.run("apt install ./new.deb", "")
 	}
-	for _, site := range siteNames {
-		h.machines[site].repeatLine(`grange status | grep -E '^version +1\.2$'`)
+	for waiting := slices.Clone(siteNames); len(waiting) > 0; { // a turn takes minutes, and any node may be next
+		h.w.Await("another node is upgraded", func() (err error) {
+			for i, site := range waiting {
+				if _, err = h.machines[site].try(`grange status | grep -E '^version +1\.2$'`, ""); err == nil {
+					waiting = slices.Delete(waiting, i, i+1)
+					break
+				}
+			}
+			return err
+		})
 	}
 	if after := h.machines["lyon"].repeatLine(tokens); after != before {
 		h.t.Errorf("an application was restarted: the tokens were\n%sand are\n%s", before, after)
