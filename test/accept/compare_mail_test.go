@@ -71,7 +71,7 @@ type mailServer struct {
 
 func startDovecot(t *testing.T) *mailServer {
 	m := &mailServer{t: t, lmtp: freeAddress(t), imap: freeAddress(t), password: "analytical"}
-	dir, err := os.MkdirTemp("", "dovecot") // t.TempDir is closed to other users
+	dir, err := os.MkdirTemp("", "dovecot") //nolint:usetesting // t.TempDir is closed to other users
 	must(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	must(t, os.Chmod(dir, 0o755))
